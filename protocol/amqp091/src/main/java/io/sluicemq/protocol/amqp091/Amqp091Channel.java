@@ -13,6 +13,7 @@ import io.sluicemq.base.LoopOwned;
 import io.sluicemq.protocol.amqp091.codec.BasicProperties;
 import io.sluicemq.protocol.amqp091.codec.ChannelMethod;
 import io.sluicemq.protocol.amqp091.codec.FrameEncoder;
+import io.sluicemq.protocol.amqp091.codec.MethodId;
 import io.sluicemq.protocol.amqp091.codec.ProtocolFault;
 import io.sluicemq.protocol.amqp091.codec.ReplyCode;
 import io.sluicemq.protocol.amqp091.codec.ShortString;
@@ -22,7 +23,6 @@ import io.sluicemq.protocol.common.connection.ProtocolChannel;
 import io.sluicemq.protocol.common.consumer.SessionTransaction;
 import java.util.List;
 import java.util.function.Consumer;
-import java.util.function.ObjIntConsumer;
 import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
@@ -149,13 +149,13 @@ final class Amqp091Channel implements ProtocolChannel, CommandQueue.Handler<Queu
 
     // ---- incoming frames
 
-    void onMethod(ChannelMethod method) {
+    void onMethod(int id, ChannelMethod method) {
         switch (phase) {
             case OPEN -> {
                 if (commands.mustWait()) {
-                    commands.enqueue(new QueuedFrame.Method(method, connection.payloadBytes()));
+                    commands.enqueue(new QueuedFrame.Method(id, method, connection.payloadBytes()));
                 } else {
-                    process(method);
+                    process(id, method);
                 }
             }
             case FAILED -> processCloseOnly(method);
@@ -169,7 +169,7 @@ final class Amqp091Channel implements ProtocolChannel, CommandQueue.Handler<Queu
         } else if (method instanceof ChannelMethod.ChannelClose) {
             // Simultaneous close (spec, channel.close). Only some clients go on to send their own close-ok.
             peerClosedToo = true;
-            FrameEncoder.channelCloseOk(connection.out(), number);
+            FrameEncoder.empty(connection.out(), number, MethodId.CHANNEL_CLOSE_OK);
         }
     }
 
@@ -234,7 +234,7 @@ final class Amqp091Channel implements ProtocolChannel, CommandQueue.Handler<Queu
     @Override
     public void process(QueuedFrame frame) {
         switch (frame) {
-            case QueuedFrame.Method f -> process(f.method());
+            case QueuedFrame.Method f -> process(f.id(), f.method());
             case QueuedFrame.Publish f ->
                 processPublish(f.exchange(), f.routingKey(), f.mandatory(), f.immediate());
             case QueuedFrame.Header f -> publishHandler.onHeader(f.bodySize(), f.properties());
@@ -258,20 +258,20 @@ final class Amqp091Channel implements ProtocolChannel, CommandQueue.Handler<Queu
         }
     }
 
-    private void process(ChannelMethod method) {
+    private void process(int id, ChannelMethod method) {
         if (!publishHandler.betweenMessages()) {
             return;
         }
         switch (method) {
             case ChannelMethod.ChannelOpen m ->
-                failConnection(ReplyCode.CHANNEL_ERROR, m.id(), "second 'channel.open' seen");
+                failConnection(ReplyCode.CHANNEL_ERROR, id, "second 'channel.open' seen");
             case ChannelMethod.ChannelFlow m -> consumeHandler.flow(m.active());
             // The broker never waits for these two responses.
             case ChannelMethod.ChannelFlowOk m -> publishHandler.producer().onFlowConfirmed();
             case ChannelMethod.BasicCancelOk m -> {}
             case ChannelMethod.ChannelClose m -> onPeerClose();
             case ChannelMethod.ChannelCloseOk m ->
-                failConnection(ReplyCode.COMMAND_INVALID, m.id(), "received channel.close-ok on an open channel");
+                failConnection(ReplyCode.COMMAND_INVALID, id, "received channel.close-ok on an open channel");
             case ChannelMethod.AccessRequest m -> FrameEncoder.accessRequestOk(connection.out(), number, 1);
             case ChannelMethod.ExchangeDeclare m -> topology.declareExchange(m);
             case ChannelMethod.ExchangeDelete m -> topology.deleteExchange(m);
@@ -280,63 +280,63 @@ final class Amqp091Channel implements ProtocolChannel, CommandQueue.Handler<Queu
             case ChannelMethod.ExchangeUnbind m -> topology.unbindExchange(m);
             case ChannelMethod.QueueDeclare m -> topology.declareQueue(m);
             case ChannelMethod.QueueBind m ->
-                topology.withQueue(m.queue(), m.id(), queue -> topology.bindQueue(m, queue));
+                topology.withQueue(m.queue(), id, queue -> topology.bindQueue(m, queue));
             case ChannelMethod.QueuePurge m ->
-                topology.withQueue(m.queue(), m.id(), queue -> topology.purgeQueue(m, queue));
+                topology.withQueue(m.queue(), id, queue -> topology.purgeQueue(m, queue));
             case ChannelMethod.QueueDelete m ->
-                topology.withQueue(m.queue(), m.id(), queue -> topology.deleteQueue(m, queue));
+                topology.withQueue(m.queue(), id, queue -> topology.deleteQueue(m, queue));
             case ChannelMethod.QueueUnbind m ->
-                topology.withQueue(m.queue(), m.id(), queue -> topology.unbindQueue(m, queue));
+                topology.withQueue(m.queue(), id, queue -> topology.unbindQueue(m, queue));
             case ChannelMethod.BasicQos m -> consumeHandler.qos(m);
             case ChannelMethod.BasicConsume m ->
-                topology.withQueue(m.queue(), m.id(), queue -> consumeHandler.consume(m, queue));
+                topology.withQueue(m.queue(), id, queue -> consumeHandler.consume(m, queue));
             case ChannelMethod.BasicCancel m -> consumeHandler.cancel(m);
             case ChannelMethod.BasicGet m ->
-                topology.withQueue(m.queue(), m.id(), queue -> consumeHandler.get(m, queue));
-            case ChannelMethod.BasicRecoverAsync m -> consumeHandler.recover(m.id(), m.requeue());
-            case ChannelMethod.BasicRecover m -> consumeHandler.recover(m.id(), m.requeue());
-            case ChannelMethod.BasicRecoverSync m -> consumeHandler.recover(m.id(), m.requeue());
+                topology.withQueue(m.queue(), id, queue -> consumeHandler.get(m, queue));
+            case ChannelMethod.BasicRecoverAsync m -> consumeHandler.recover(id, m.requeue());
+            case ChannelMethod.BasicRecover m -> consumeHandler.recover(id, m.requeue());
+            case ChannelMethod.BasicRecoverSync m -> consumeHandler.recover(id, m.requeue());
             case ChannelMethod.ConfirmSelect m -> selectConfirms(m);
-            case ChannelMethod.TxSelect m -> selectTransactions(m);
-            case ChannelMethod.TxCommit m -> commit(m);
-            case ChannelMethod.TxRollback m -> rollback(m);
+            case ChannelMethod.TxSelect m -> selectTransactions();
+            case ChannelMethod.TxCommit m -> commit();
+            case ChannelMethod.TxRollback m -> rollback();
         }
     }
 
     private void selectConfirms(ChannelMethod.ConfirmSelect method) {
         // In a Qpid transaction, a confirm reports only whether the message could be routed.
         if (transaction != null && !connection.peer().qpidJms()) {
-            fail(ReplyCode.PRECONDITION_FAILED, method.id(), "cannot switch from tx to confirm mode");
+            fail(ReplyCode.PRECONDITION_FAILED, MethodId.CONFIRM_SELECT, "cannot switch from tx to confirm mode");
             return;
         }
         publishHandler.startConfirms();
-        respond(method.noWait(), FrameEncoder::confirmSelectOk);
+        respond(method.noWait(), MethodId.CONFIRM_SELECT_OK);
     }
 
-    private void selectTransactions(ChannelMethod.TxSelect method) {
+    private void selectTransactions() {
         if (publishHandler.confirming()) {
-            fail(ReplyCode.PRECONDITION_FAILED, method.id(), "cannot switch from confirm to tx mode");
+            fail(ReplyCode.PRECONDITION_FAILED, MethodId.TX_SELECT, "cannot switch from confirm to tx mode");
             return;
         }
         if (transaction == null) {
             transaction = new SessionTransaction<>(
                     connection.session(), reason -> fail(ReplyCode.PRECONDITION_FAILED, 0, reason));
         }
-        FrameEncoder.txSelectOk(connection.out(), number);
+        FrameEncoder.empty(connection.out(), number, MethodId.TX_SELECT_OK);
     }
 
-    private void commit(ChannelMethod.TxCommit method) {
-        SessionTransaction<@Nullable ChannelConsumer> current = requireTransaction(method.id());
+    private void commit() {
+        SessionTransaction<@Nullable ChannelConsumer> current = requireTransaction(MethodId.TX_COMMIT);
         if (current != null) {
-            current.commit(this.<@Nullable Void>request(method.id(), done -> {
+            current.commit(this.<@Nullable Void>request(MethodId.TX_COMMIT, done -> {
                 current.takeUnroutable().forEach(publishHandler::writeReturn);
-                FrameEncoder.txCommitOk(connection.out(), number);
+                FrameEncoder.empty(connection.out(), number, MethodId.TX_COMMIT_OK);
                 consumeHandler.committed(current);
             })
                     .onFailure(error -> {
                         current.onCommitFailed();
                         if (error instanceof BrokerError.NotFound deleted) { // with RabbitMQ's reply code
-                            fail(ReplyCode.PRECONDITION_FAILED, method.id(),
+                            fail(ReplyCode.PRECONDITION_FAILED, MethodId.TX_COMMIT,
                                     "transaction rolled back, because queue '" + deleted.name() + "' was deleted");
                             return true;
                         }
@@ -349,11 +349,11 @@ final class Amqp091Channel implements ProtocolChannel, CommandQueue.Handler<Queu
         }
     }
 
-    private void rollback(ChannelMethod.TxRollback method) {
-        SessionTransaction<@Nullable ChannelConsumer> current = requireTransaction(method.id());
+    private void rollback() {
+        SessionTransaction<@Nullable ChannelConsumer> current = requireTransaction(MethodId.TX_ROLLBACK);
         if (current != null) {
             consumeHandler.rolledBack(current);
-            FrameEncoder.txRollbackOk(connection.out(), number);
+            FrameEncoder.empty(connection.out(), number, MethodId.TX_ROLLBACK_OK);
         }
     }
 
@@ -364,10 +364,10 @@ final class Amqp091Channel implements ProtocolChannel, CommandQueue.Handler<Queu
         return transaction;
     }
 
-    /** Writes a method's response, unless the client has set its no-wait bit. */
-    void respond(boolean noWait, ObjIntConsumer<ByteBuf> response) {
+    /** Writes a response that has no arguments, unless the client has set the request's no-wait bit. */
+    void respond(boolean noWait, int response) {
         if (!noWait) {
-            response.accept(connection.out(), number);
+            FrameEncoder.empty(connection.out(), number, response);
         }
     }
 

@@ -155,13 +155,13 @@ final class Amqp091Connection extends ProtocolConnection implements FrameHandler
     }
 
     @Override
-    public void onConnectionMethod(ConnectionMethod method) {
+    public void onConnectionMethod(int id, ConnectionMethod method) {
         switch (phase()) {
             case HANDSHAKE -> {
                 if (method instanceof ConnectionMethod.Close) {
                     onPeerClose();
                 } else {
-                    handshake.process(method);
+                    handshake.process(id, method);
                 }
             }
             case RUNNING -> {
@@ -171,7 +171,7 @@ final class Amqp091Connection extends ProtocolConnection implements FrameHandler
                         metadata = null;
                         handshake.updateSecret(m);
                     }
-                    default -> outOfOrder(method);
+                    default -> outOfOrder(id);
                 }
             }
             case CLOSING_BY_BROKER -> {
@@ -185,11 +185,11 @@ final class Amqp091Connection extends ProtocolConnection implements FrameHandler
         }
     }
 
-    void outOfOrder(ConnectionMethod method) {
+    void outOfOrder(int id) {
         fail(ProtocolFault.at(
-                method.id(),
+                id,
                 ReplyCode.COMMAND_INVALID,
-                "unexpected " + MethodId.name(method.id()) + " in connection state " + stateName()));
+                "unexpected " + MethodId.name(id) + " in connection state " + stateName()));
     }
 
     @Override
@@ -240,7 +240,7 @@ final class Amqp091Connection extends ProtocolConnection implements FrameHandler
     // ---- channel frames
 
     @Override
-    public void onChannelMethod(int number, ChannelMethod method) {
+    public void onChannelMethod(int number, int id, ChannelMethod method) {
         Amqp091Channel channel = channel(number);
         boolean opens = method instanceof ChannelMethod.ChannelOpen;
         if (opens && running() && (channel == null || channel.mayBeReplaced())) {
@@ -249,12 +249,12 @@ final class Amqp091Connection extends ProtocolConnection implements FrameHandler
             }
             openChannel(number);
         } else if (channel != null) {
-            channel.onMethod(method);
+            channel.onMethod(id, method);
             turns().check();
         } else if (running() && method instanceof ChannelMethod.ChannelCloseOk) {
             log().debug("Ignoring channel.close-ok on closed channel {}", number);
         } else {
-            notOpen(number, method.id());
+            notOpen(number, id);
         }
     }
 
@@ -444,7 +444,7 @@ final class Amqp091Connection extends ProtocolConnection implements FrameHandler
     void channelClosed(Amqp091Channel channel) {
         removeChannel(channel);
         if (running()) {
-            FrameEncoder.channelCloseOk(out(), channel.number());
+            FrameEncoder.empty(out(), channel.number(), MethodId.CHANNEL_CLOSE_OK);
         }
     }
 

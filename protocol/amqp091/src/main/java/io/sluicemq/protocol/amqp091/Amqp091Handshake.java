@@ -93,13 +93,13 @@ final class Amqp091Handshake {
         }
     }
 
-    void process(ConnectionMethod method) {
+    void process(int id, ConnectionMethod method) {
         switch (method) {
             case ConnectionMethod.StartOk m when step == Step.STARTING -> startOk(m);
             case ConnectionMethod.SecureOk m when step == Step.SECURING -> secureOk(m);
             case ConnectionMethod.TuneOk m when step == Step.TUNING -> tuneOk(m);
             case ConnectionMethod.Open m when step == Step.OPENING -> open(m);
-            default -> connection.outOfOrder(method);
+            default -> connection.outOfOrder(id);
         }
     }
 
@@ -155,7 +155,7 @@ final class Amqp091Handshake {
             error = validateLimit("channel_max", method.channelMax(), 1, options.channelMax());
         }
         if (error != null) {
-            connection.fail(ProtocolFault.at(method.id(), ReplyCode.NOT_ALLOWED, error));
+            connection.fail(ProtocolFault.at(MethodId.CONNECTION_TUNE_OK, ReplyCode.NOT_ALLOWED, error));
             return;
         }
         step = Step.OPENING;
@@ -213,6 +213,7 @@ final class Amqp091Handshake {
                 method.newSecret(),
                 () -> FrameEncoder.connectionUpdateSecretOk(connection.out()),
                 error -> connection
-                        .fail(ProtocolFault.at(method.id(), ReplyCode.NOT_ALLOWED, "New secret was refused")));
+                        .fail(ProtocolFault.at(MethodId.CONNECTION_UPDATE_SECRET, ReplyCode.NOT_ALLOWED,
+                                "New secret was refused")));
     }
 }

@@ -337,7 +337,7 @@ final class ChannelConsumeHandler {
         } else {
             prefetch = method.prefetchCount();
         }
-        FrameEncoder.basicQosOk(connection.out(), channel.number());
+        FrameEncoder.empty(connection.out(), channel.number(), MethodId.BASIC_QOS_OK);
     }
 
     void flow(boolean active) {
@@ -624,10 +624,10 @@ final class ChannelConsumeHandler {
     /** Handles basic.recover: requeues unacknowledged deliveries, or resends them to their original consumers. */
     void recover(int method, boolean requeues) {
         if (method == MethodId.BASIC_RECOVER) {
-            FrameEncoder.basicRecoverOk(connection.out(), channel.number());
+            FrameEncoder.empty(connection.out(), channel.number(), MethodId.BASIC_RECOVER_OK);
         } else if (method == MethodId.BASIC_RECOVER_SYNC
                 || connection.version() == WireVersion.AMQP_0_8 && connection.peer().qpidJms()) {
-            FrameEncoder.basicRecoverSyncOk(connection.out(), channel.number());
+            FrameEncoder.empty(connection.out(), channel.number(), MethodId.BASIC_RECOVER_SYNC_OK);
         }
         recoveredFailures = 0;
         unacked.removeUpTo(lastDeliveryTag, requeues ? requeue : resend);

@@ -86,7 +86,7 @@ final class ChannelTopologyHandler {
     }
 
     private void exchangeDeclared(ChannelMethod.ExchangeDeclare method) {
-        channel.respond(method.noWait(), FrameEncoder::exchangeDeclareOk);
+        channel.respond(method.noWait(), MethodId.EXCHANGE_DECLARE_OK);
     }
 
     void deleteExchange(ChannelMethod.ExchangeDelete method) {
@@ -98,21 +98,21 @@ final class ChannelTopologyHandler {
             refuse(MethodId.EXCHANGE_DELETE, "deletion of system " + describe(Kind.EXCHANGE, name) + " not allowed");
             return;
         }
-        Runnable done = () -> channel.respond(method.noWait(), FrameEncoder::exchangeDeleteOk);
+        Runnable done = () -> channel.respond(method.noWait(), MethodId.EXCHANGE_DELETE_OK);
         topology().deleteExchange(name, method.ifUnused(), removal(MethodId.EXCHANGE_DELETE, done));
     }
 
     void bindExchange(ChannelMethod.ExchangeBind method) {
         BindingSpec binding = new BindingSpec(
                 method.source(), method.destination(), true, method.routingKey(), method.arguments());
-        bind(binding, MethodId.EXCHANGE_BIND, () -> channel.respond(method.noWait(), FrameEncoder::exchangeBindOk));
+        bind(binding, MethodId.EXCHANGE_BIND, () -> channel.respond(method.noWait(), MethodId.EXCHANGE_BIND_OK));
     }
 
     void unbindExchange(ChannelMethod.ExchangeUnbind method) {
         BindingSpec binding = new BindingSpec(
                 method.source(), method.destination(), true, method.routingKey(), method.arguments());
         unbind(binding, MethodId.EXCHANGE_UNBIND,
-                () -> channel.respond(method.noWait(), FrameEncoder::exchangeUnbindOk));
+                () -> channel.respond(method.noWait(), MethodId.EXCHANGE_UNBIND_OK));
     }
 
     void bound(ChannelMethod.ExchangeBound method) {
@@ -157,8 +157,8 @@ final class ChannelTopologyHandler {
         if (DirectReplyToConsumer.isReplyName(name)) {
             findReplyAddress(method);
         } else if (method.passive()) {
-            withQueue(name, method.id(), queue -> topology()
-                    .findQueue(queue, channel.request(method.id(), status -> declared(status, method))));
+            withQueue(name, MethodId.QUEUE_DECLARE, queue -> topology()
+                    .findQueue(queue, channel.request(MethodId.QUEUE_DECLARE, status -> declared(status, method))));
         } else if (name.startsWith(RESERVED_PREFIX)) {
             topology().findQueue(
                     name,
@@ -180,7 +180,8 @@ final class ChannelTopologyHandler {
                 method.arguments());
         Consumer<QueueStatus> done = status -> declared(status, method);
         topology().declareQueue(
-                spec, channel.request(method.id(), done).onFailure(error -> qpid().onDeclareFailed(spec, error, done)));
+                spec, channel.request(MethodId.QUEUE_DECLARE, done)
+                        .onFailure(error -> qpid().onDeclareFailed(spec, error, done)));
     }
 
     private QpidRedeclarations qpid() {
@@ -214,7 +215,7 @@ final class ChannelTopologyHandler {
     void bindQueue(ChannelMethod.QueueBind method, String queue) {
         String key = resolveKey(method.queue(), queue, method.routingKey());
         BindingSpec binding = new BindingSpec(method.exchange(), queue, false, key, method.arguments());
-        Runnable done = () -> channel.respond(method.noWait(), FrameEncoder::queueBindOk);
+        Runnable done = () -> channel.respond(method.noWait(), MethodId.QUEUE_BIND_OK);
         qpid().beforeBind(binding, () -> bind(binding, MethodId.QUEUE_BIND, done));
     }
 
@@ -223,7 +224,7 @@ final class ChannelTopologyHandler {
         unbind(
                 new BindingSpec(method.exchange(), queue, false, key, method.arguments()),
                 MethodId.QUEUE_UNBIND,
-                () -> FrameEncoder.queueUnbindOk(connection.out(), channel.number()));
+                () -> FrameEncoder.empty(connection.out(), channel.number(), MethodId.QUEUE_UNBIND_OK));
     }
 
     /** If both the queue name and the key are empty, the key is the resolved queue name (spec, queue.bind). */

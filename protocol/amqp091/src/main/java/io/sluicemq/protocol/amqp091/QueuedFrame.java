@@ -26,7 +26,7 @@ sealed interface QueuedFrame {
     }
 
     /** Any other method. A decoded table of small fields needs much more memory than {@code wireBytes}. */
-    record Method(ChannelMethod method, int wireBytes) implements QueuedFrame {}
+    record Method(int id, ChannelMethod method, int wireBytes) implements QueuedFrame {}
 
     record Publish(ShortString exchange, ShortString routingKey, boolean mandatory, boolean immediate)
             implements QueuedFrame {}

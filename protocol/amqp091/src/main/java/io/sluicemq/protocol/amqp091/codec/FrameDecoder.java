@@ -256,7 +256,7 @@ public final class FrameDecoder {
     }
 
     private void control(int method, int channel, ByteBuf in, int index, int size, FrameHandler handler) {
-        ClientMethod decoded;
+        Object decoded;
         try {
             byte[] bytes = size <= SCRATCH_BYTES ? scratch : new byte[size];
             copy(in, index, bytes, size);
@@ -271,12 +271,11 @@ public final class FrameDecoder {
         } catch (ProtocolFaultException e) {
             throw e.locatedAt(method);
         }
-        switch (decoded) {
-            case ConnectionMethod connectionMethod -> {
-                handler.onConnectionFrame(method, in, index - FrameFormat.PREFIX, index + size + 1);
-                handler.onConnectionMethod(connectionMethod);
-            }
-            case ChannelMethod channelMethod -> handler.onChannelMethod(channel, channelMethod);
+        if (decoded instanceof ConnectionMethod connectionMethod) {
+            handler.onConnectionFrame(method, in, index - FrameFormat.PREFIX, index + size + 1);
+            handler.onConnectionMethod(method, connectionMethod);
+        } else {
+            handler.onChannelMethod(channel, method, (ChannelMethod) decoded);
         }
     }
 

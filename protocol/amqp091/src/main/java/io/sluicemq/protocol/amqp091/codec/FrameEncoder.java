@@ -103,10 +103,6 @@ public final class FrameEncoder {
         close(out, channel, MethodId.CHANNEL_CLOSE, replyCode, replyText, method);
     }
 
-    public static void channelCloseOk(ByteBuf out, int channel) {
-        empty(out, channel, MethodId.CHANNEL_CLOSE_OK);
-    }
-
     /** The ticket is obsolete and never checked. */
     public static void accessRequestOk(ByteBuf out, int channel, int ticket) {
         int frame = begin(out, channel, MethodId.ACCESS_REQUEST_OK);
@@ -115,14 +111,6 @@ public final class FrameEncoder {
     }
 
     // ---- exchange and queue ------------------------------------------------------------------------------------
-
-    public static void exchangeDeclareOk(ByteBuf out, int channel) {
-        empty(out, channel, MethodId.EXCHANGE_DECLARE_OK);
-    }
-
-    public static void exchangeDeleteOk(ByteBuf out, int channel) {
-        empty(out, channel, MethodId.EXCHANGE_DELETE_OK);
-    }
 
     /**
      * Qpid extension.
@@ -137,16 +125,6 @@ public final class FrameEncoder {
         end(out, frame);
     }
 
-    /** RabbitMQ extension. */
-    public static void exchangeBindOk(ByteBuf out, int channel) {
-        empty(out, channel, MethodId.EXCHANGE_BIND_OK);
-    }
-
-    /** RabbitMQ extension. */
-    public static void exchangeUnbindOk(ByteBuf out, int channel) {
-        empty(out, channel, MethodId.EXCHANGE_UNBIND_OK);
-    }
-
     /** The counts are capped at the maximum unsigned 32-bit value. */
     public static void queueDeclareOk(ByteBuf out, int channel, String queue, long messageCount, long consumerCount) {
         int frame = begin(out, channel, MethodId.QUEUE_DECLARE_OK);
@@ -154,14 +132,6 @@ public final class FrameEncoder {
         count(out, messageCount);
         count(out, consumerCount);
         end(out, frame);
-    }
-
-    public static void queueBindOk(ByteBuf out, int channel) {
-        empty(out, channel, MethodId.QUEUE_BIND_OK);
-    }
-
-    public static void queueUnbindOk(ByteBuf out, int channel) {
-        empty(out, channel, MethodId.QUEUE_UNBIND_OK);
     }
 
     public static void queuePurgeOk(ByteBuf out, int channel, long messageCount) {
@@ -177,10 +147,6 @@ public final class FrameEncoder {
     }
 
     // ---- basic, control ----------------------------------------------------------------------------------------
-
-    public static void basicQosOk(ByteBuf out, int channel) {
-        empty(out, channel, MethodId.BASIC_QOS_OK);
-    }
 
     public static void basicConsumeOk(ByteBuf out, int channel, String consumerTag) {
         int frame = begin(out, channel, MethodId.BASIC_CONSUME_OK);
@@ -202,36 +168,10 @@ public final class FrameEncoder {
         end(out, frame);
     }
 
-    public static void basicRecoverOk(ByteBuf out, int channel) {
-        empty(out, channel, MethodId.BASIC_RECOVER_OK);
-    }
-
-    /** Qpid extension of AMQP 0-8 and 0-9. */
-    public static void basicRecoverSyncOk(ByteBuf out, int channel) {
-        empty(out, channel, MethodId.BASIC_RECOVER_SYNC_OK);
-    }
-
     public static void basicGetEmpty(ByteBuf out, int channel) {
         int frame = begin(out, channel, MethodId.BASIC_GET_EMPTY);
         out.writeByte(0);
         end(out, frame);
-    }
-
-    /** RabbitMQ extension. */
-    public static void confirmSelectOk(ByteBuf out, int channel) {
-        empty(out, channel, MethodId.CONFIRM_SELECT_OK);
-    }
-
-    public static void txSelectOk(ByteBuf out, int channel) {
-        empty(out, channel, MethodId.TX_SELECT_OK);
-    }
-
-    public static void txCommitOk(ByteBuf out, int channel) {
-        empty(out, channel, MethodId.TX_COMMIT_OK);
-    }
-
-    public static void txRollbackOk(ByteBuf out, int channel) {
-        empty(out, channel, MethodId.TX_ROLLBACK_OK);
     }
 
     public static void heartbeat(ByteBuf out) {
@@ -326,7 +266,8 @@ public final class FrameEncoder {
         out.writeByte(FrameFormat.END);
     }
 
-    private static void empty(ByteBuf out, int channel, int method) {
+    /** Writes a method that has no arguments, such as {@link MethodId#TX_COMMIT_OK}. */
+    public static void empty(ByteBuf out, int channel, int method) {
         prefix(out, FrameFormat.METHOD, channel, METHOD_ID_LENGTH);
         out.writeInt(method).writeByte(FrameFormat.END);
     }

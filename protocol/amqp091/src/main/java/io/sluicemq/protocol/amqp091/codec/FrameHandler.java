@@ -11,14 +11,14 @@ import io.netty.buffer.ByteBuf;
  */
 public interface FrameHandler {
 
-    /** A method of class connection, on channel 0. */
-    void onConnectionMethod(ConnectionMethod method);
+    /** A method of class connection, on channel 0. {@code id} is its {@link MethodId}. */
+    void onConnectionMethod(int id, ConnectionMethod method);
 
     /** Precedes {@link #onConnectionMethod} with the method's whole frame, which is {@code in[start, end)}. */
     default void onConnectionFrame(int method, ByteBuf in, int start, int end) {}
 
-    /** Any channel method without a dedicated callback. */
-    void onChannelMethod(int channel, ChannelMethod method);
+    /** Any channel method without a dedicated callback. {@code id} is its {@link MethodId}. */
+    void onChannelMethod(int channel, int id, ChannelMethod method);
 
     /**
      * Handles basic.publish. The strings may be retained; an empty exchange name means the default exchange.

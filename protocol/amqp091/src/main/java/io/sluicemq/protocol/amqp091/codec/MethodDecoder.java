@@ -72,21 +72,13 @@ final class MethodDecoder {
                 new ChannelMethod.ExchangeBound(in.shortString(), in.shortString(), in.shortString());
             case MethodId.EXCHANGE_BIND -> {
                 in.skipTicket();
-                String destination = in.shortString();
-                String source = in.shortString();
-                String routingKey = in.shortString();
-                boolean noWait = bit(in.octet(), 0);
-                Map<String, @Nullable Object> arguments = in.table();
-                yield new ChannelMethod.ExchangeBind(destination, source, routingKey, noWait, arguments);
+                yield new ChannelMethod.ExchangeBind(
+                        in.shortString(), in.shortString(), in.shortString(), bit(in.octet(), 0), in.table());
             }
             case MethodId.EXCHANGE_UNBIND -> {
                 in.skipTicket();
-                String destination = in.shortString();
-                String source = in.shortString();
-                String routingKey = in.shortString();
-                boolean noWait = bit(in.octet(), 0);
-                Map<String, @Nullable Object> arguments = in.table();
-                yield new ChannelMethod.ExchangeUnbind(destination, source, routingKey, noWait, arguments);
+                yield new ChannelMethod.ExchangeUnbind(
+                        in.shortString(), in.shortString(), in.shortString(), bit(in.octet(), 0), in.table());
             }
             case MethodId.QUEUE_DECLARE -> {
                 in.skipTicket();
@@ -98,18 +90,12 @@ final class MethodDecoder {
             }
             case MethodId.QUEUE_BIND -> {
                 in.skipTicket();
-                String queue = in.shortString();
-                String exchange = in.shortString();
-                String routingKey = in.shortString();
-                boolean noWait = bit(in.octet(), 0);
-                Map<String, @Nullable Object> arguments = in.table();
-                yield new ChannelMethod.QueueBind(queue, exchange, routingKey, noWait, arguments);
+                yield new ChannelMethod.QueueBind(
+                        in.shortString(), in.shortString(), in.shortString(), bit(in.octet(), 0), in.table());
             }
             case MethodId.QUEUE_PURGE -> {
                 in.skipTicket();
-                String queue = in.shortString();
-                boolean noWait = bit(in.octet(), 0);
-                yield new ChannelMethod.QueuePurge(queue, noWait);
+                yield new ChannelMethod.QueuePurge(in.shortString(), bit(in.octet(), 0));
             }
             case MethodId.QUEUE_DELETE -> {
                 in.skipTicket();
@@ -119,11 +105,7 @@ final class MethodDecoder {
             }
             case MethodId.QUEUE_UNBIND -> {
                 in.skipTicket();
-                String queue = in.shortString();
-                String exchange = in.shortString();
-                String routingKey = in.shortString();
-                Map<String, @Nullable Object> arguments = in.table();
-                yield new ChannelMethod.QueueUnbind(queue, exchange, routingKey, arguments);
+                yield new ChannelMethod.QueueUnbind(in.shortString(), in.shortString(), in.shortString(), in.table());
             }
             case MethodId.BASIC_QOS -> new ChannelMethod.BasicQos(in.longUint(), in.shortUint(), bit(in.octet(), 0));
             case MethodId.BASIC_CONSUME -> {
@@ -141,9 +123,7 @@ final class MethodDecoder {
             case MethodId.BASIC_CANCEL_OK -> new ChannelMethod.BasicCancelOk(in.shortString());
             case MethodId.BASIC_GET -> {
                 in.skipTicket();
-                String queue = in.shortString();
-                boolean noAck = bit(in.octet(), 0);
-                yield new ChannelMethod.BasicGet(queue, noAck);
+                yield new ChannelMethod.BasicGet(in.shortString(), bit(in.octet(), 0));
             }
             case MethodId.BASIC_RECOVER_ASYNC -> new ChannelMethod.BasicRecoverAsync(bit(in.octet(), 0));
             case MethodId.BASIC_RECOVER -> new ChannelMethod.BasicRecover(bit(in.octet(), 0));

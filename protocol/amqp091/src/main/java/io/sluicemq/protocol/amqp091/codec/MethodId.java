@@ -1,6 +1,9 @@
 package io.sluicemq.protocol.amqp091.codec;
 
-import org.jspecify.annotations.Nullable;
+import java.lang.reflect.Field;
+import java.util.HashMap;
+import java.util.Locale;
+import java.util.Map;
 
 /**
  * Identifiers of the AMQP 0-9-1 methods, RabbitMQ's extensions and Qpid's exchange.bound. As on the wire, the class id
@@ -79,6 +82,8 @@ public final class MethodId {
     public static final int TX_ROLLBACK = 90 << 16 | 30;
     public static final int TX_ROLLBACK_OK = 90 << 16 | 31;
 
+    private static final Map<Integer, String> NAMES = names();
+
     private MethodId() {}
 
     public static int classOf(int method) {
@@ -92,88 +97,26 @@ public final class MethodId {
 
     /** Whether this codec knows the method, in either direction. */
     static boolean known(int method) {
-        return knownName(method) != null;
+        return NAMES.containsKey(method);
     }
 
     /** Returns the name, such as {@code basic.publish}, or the class and method ids of an unknown method. */
     public static String name(int method) {
-        String name = knownName(method);
+        String name = NAMES.get(method);
         return name != null ? name : "method " + classOf(method) + "." + methodOf(method);
     }
 
-    private static @Nullable String knownName(int method) {
-        return switch (method) {
-            case CONNECTION_START -> "connection.start";
-            case CONNECTION_START_OK -> "connection.start-ok";
-            case CONNECTION_SECURE -> "connection.secure";
-            case CONNECTION_SECURE_OK -> "connection.secure-ok";
-            case CONNECTION_TUNE -> "connection.tune";
-            case CONNECTION_TUNE_OK -> "connection.tune-ok";
-            case CONNECTION_OPEN -> "connection.open";
-            case CONNECTION_OPEN_OK -> "connection.open-ok";
-            case CONNECTION_CLOSE -> "connection.close";
-            case CONNECTION_CLOSE_OK -> "connection.close-ok";
-            case CONNECTION_BLOCKED -> "connection.blocked";
-            case CONNECTION_UNBLOCKED -> "connection.unblocked";
-            case CONNECTION_UPDATE_SECRET -> "connection.update-secret";
-            case CONNECTION_UPDATE_SECRET_OK -> "connection.update-secret-ok";
-            case CHANNEL_OPEN -> "channel.open";
-            case CHANNEL_OPEN_OK -> "channel.open-ok";
-            case CHANNEL_FLOW -> "channel.flow";
-            case CHANNEL_FLOW_OK -> "channel.flow-ok";
-            case CHANNEL_CLOSE -> "channel.close";
-            case CHANNEL_CLOSE_OK -> "channel.close-ok";
-            case ACCESS_REQUEST -> "access.request";
-            case ACCESS_REQUEST_OK -> "access.request-ok";
-            case EXCHANGE_DECLARE -> "exchange.declare";
-            case EXCHANGE_DECLARE_OK -> "exchange.declare-ok";
-            case EXCHANGE_DELETE -> "exchange.delete";
-            case EXCHANGE_DELETE_OK -> "exchange.delete-ok";
-            case EXCHANGE_BOUND -> "exchange.bound";
-            case EXCHANGE_BOUND_OK -> "exchange.bound-ok";
-            case EXCHANGE_BIND -> "exchange.bind";
-            case EXCHANGE_BIND_OK -> "exchange.bind-ok";
-            case EXCHANGE_UNBIND -> "exchange.unbind";
-            case EXCHANGE_UNBIND_OK -> "exchange.unbind-ok";
-            case QUEUE_DECLARE -> "queue.declare";
-            case QUEUE_DECLARE_OK -> "queue.declare-ok";
-            case QUEUE_BIND -> "queue.bind";
-            case QUEUE_BIND_OK -> "queue.bind-ok";
-            case QUEUE_PURGE -> "queue.purge";
-            case QUEUE_PURGE_OK -> "queue.purge-ok";
-            case QUEUE_DELETE -> "queue.delete";
-            case QUEUE_DELETE_OK -> "queue.delete-ok";
-            case QUEUE_UNBIND -> "queue.unbind";
-            case QUEUE_UNBIND_OK -> "queue.unbind-ok";
-            case BASIC_QOS -> "basic.qos";
-            case BASIC_QOS_OK -> "basic.qos-ok";
-            case BASIC_CONSUME -> "basic.consume";
-            case BASIC_CONSUME_OK -> "basic.consume-ok";
-            case BASIC_CANCEL -> "basic.cancel";
-            case BASIC_CANCEL_OK -> "basic.cancel-ok";
-            case BASIC_PUBLISH -> "basic.publish";
-            case BASIC_RETURN -> "basic.return";
-            case BASIC_DELIVER -> "basic.deliver";
-            case BASIC_GET -> "basic.get";
-            case BASIC_GET_OK -> "basic.get-ok";
-            case BASIC_GET_EMPTY -> "basic.get-empty";
-            case BASIC_ACK -> "basic.ack";
-            case BASIC_REJECT -> "basic.reject";
-            case BASIC_RECOVER_ASYNC -> "basic.recover-async";
-            case BASIC_RECOVER_SYNC -> "basic.recover-sync";
-            case BASIC_RECOVER_SYNC_OK -> "basic.recover-sync-ok";
-            case BASIC_RECOVER -> "basic.recover";
-            case BASIC_RECOVER_OK -> "basic.recover-ok";
-            case BASIC_NACK -> "basic.nack";
-            case CONFIRM_SELECT -> "confirm.select";
-            case CONFIRM_SELECT_OK -> "confirm.select-ok";
-            case TX_SELECT -> "tx.select";
-            case TX_SELECT_OK -> "tx.select-ok";
-            case TX_COMMIT -> "tx.commit";
-            case TX_COMMIT_OK -> "tx.commit-ok";
-            case TX_ROLLBACK -> "tx.rollback";
-            case TX_ROLLBACK_OK -> "tx.rollback-ok";
-            default -> null;
-        };
+    /** Derives the names from those of the constants: {@code BASIC_GET_OK} is {@code basic.get-ok}. */
+    private static Map<Integer, String> names() {
+        Map<Integer, String> names = new HashMap<>();
+        for (Field constant : MethodId.class.getFields()) {
+            try {
+                names.put(constant.getInt(null),
+                        constant.getName().toLowerCase(Locale.ROOT).replaceFirst("_", ".").replace('_', '-'));
+            } catch (IllegalAccessException e) {
+                throw new IllegalStateException("a public constant is not accessible", e);
+            }
+        }
+        return Map.copyOf(names);
     }
 }

@@ -20,11 +20,6 @@ public final class ShortStringCache {
     private ShortString @Nullable [] received;
     private ShortString @Nullable [] sent;
 
-    /** Creates a cache that may use all of its slots. */
-    public ShortStringCache() {
-        this(_ -> true);
-    }
-
     /** @param mayGrow reserves the bytes of a slot before its first use; if it returns false, the slot stays empty */
     public ShortStringCache(IntPredicate mayGrow) {
         this.mayGrow = mayGrow;

@@ -79,7 +79,7 @@ class ClientMethodTest {
     @ParameterizedTest
     @MethodSource("methods")
     void shouldReportTheMethodId(String hex, ChannelMethod expected) {
-        assertThat(expected.id()).isEqualTo(heap(hex).getInt(7));
+        assertThat(decode(heap(hex)).lastId).isEqualTo(heap(hex).getInt(7));
     }
 
     static Stream<Arguments> connectionMethods() {
@@ -96,30 +96,26 @@ class ClientMethodTest {
     @MethodSource("connectionMethods")
     void shouldDecodeConnectionMethods(String hex, ConnectionMethod expected) {
         assertThat(decode(heap(hex)).calls).containsExactly(expected);
-        assertThat(expected.id()).isEqualTo(heap(hex).getInt(7));
+        assertThat(decode(heap(hex)).lastId).isEqualTo(heap(hex).getInt(7));
     }
 
     @Test
     void shouldDecodeTheMethodsThatCarrySecrets() {
-        var startOk = (ConnectionMethod.StartOk) decode(heap(
-                "01000000000024000a000b00000008016b53000000017605504c41494e000000040075007005656e5f5553ce")).calls
-                .get(0);
+        var startOk = (ConnectionMethod.StartOk) decodeOne(MethodId.CONNECTION_START_OK,
+                "01000000000024000a000b00000008016b53000000017605504c41494e000000040075007005656e5f5553ce");
         assertThat(startOk.clientProperties()).isEqualTo(TABLE);
         assertThat(startOk.mechanism()).isEqualTo("PLAIN");
         assertThat(startOk.response()).asString(StandardCharsets.UTF_8).isEqualTo("\0u\0p");
         assertThat(startOk.locale()).isEqualTo("en_US");
-        assertThat(startOk.id()).isEqualTo(MethodId.CONNECTION_START_OK);
 
-        var secureOk = (ConnectionMethod.SecureOk) decode(heap("0100000000000b000a001500000003616263ce")).calls.get(0);
+        var secureOk = (ConnectionMethod.SecureOk) decodeOne(MethodId.CONNECTION_SECURE_OK,
+                "0100000000000b000a001500000003616263ce");
         assertThat(secureOk.response()).asString(StandardCharsets.UTF_8).isEqualTo("abc");
-        assertThat(secureOk.id()).isEqualTo(MethodId.CONNECTION_SECURE_OK);
 
-        var update =
-                (ConnectionMethod.UpdateSecret) decode(heap("0100000000000f000a0046000000036e6577036f6c64ce")).calls
-                        .get(0);
+        var update = (ConnectionMethod.UpdateSecret) decodeOne(MethodId.CONNECTION_UPDATE_SECRET,
+                "0100000000000f000a0046000000036e6577036f6c64ce");
         assertThat(update.newSecret()).asString(StandardCharsets.UTF_8).isEqualTo("new");
         assertThat(update.reason()).isEqualTo("old");
-        assertThat(update.id()).isEqualTo(MethodId.CONNECTION_UPDATE_SECRET);
         assertThat(update.toString()).doesNotContain("new, ").doesNotContain("[110");
     }
 
@@ -166,9 +162,15 @@ class ClientMethodTest {
 
     private static RecordingFrameHandler decode(ByteBuf in) {
         RecordingFrameHandler recorder = new RecordingFrameHandler();
-        int missing = new FrameDecoder(new ShortStringCache()).decode(in, recorder);
+        int missing = new FrameDecoder(new ShortStringCache(_ -> true)).decode(in, recorder);
         assertThat(in.readableBytes()).isZero();
         assertThat(missing).isEqualTo(8);
         return recorder;
+    }
+
+    private Object decodeOne(int expectedId, String hex) {
+        RecordingFrameHandler recorder = decode(heap(hex));
+        assertThat(recorder.lastId).isEqualTo(expectedId);
+        return recorder.calls.getFirst();
     }
 }

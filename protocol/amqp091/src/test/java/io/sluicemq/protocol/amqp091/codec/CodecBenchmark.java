@@ -59,7 +59,7 @@ public final class CodecBenchmark {
             buffer.writeBytes(RawFrames.header(1, 100, properties.of(i)));
             buffer.writeBytes(RawFrames.body(1, new byte[100]));
         }
-        FrameDecoder decoder = new FrameDecoder(new ShortStringCache());
+        FrameDecoder decoder = new FrameDecoder(new ShortStringCache(_ -> true));
         decoder.frameMax(131_072);
         Counter counter = new Counter();
         measure(name, seconds, round -> {

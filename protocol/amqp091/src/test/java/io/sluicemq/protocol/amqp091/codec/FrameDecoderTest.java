@@ -21,7 +21,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 /** Framing and per-frame validation. 0-9-1 §4.2.3, §4.2.6, §4.2.7. */
 class FrameDecoderTest {
 
-    private final FrameDecoder decoder = new FrameDecoder(new ShortStringCache());
+    private final FrameDecoder decoder = new FrameDecoder(new ShortStringCache(_ -> true));
     private final RecordingFrameHandler recorder = new RecordingFrameHandler();
 
     // ---- cumulation --------------------------------------------------------------------------------------------
@@ -37,7 +37,7 @@ class FrameDecoderTest {
     }
 
     private static List<Object> decodeInPieces(byte[] stream, int piece) {
-        FrameDecoder decoder = new FrameDecoder(new ShortStringCache());
+        FrameDecoder decoder = new FrameDecoder(new ShortStringCache(_ -> true));
         RecordingFrameHandler recorder = new RecordingFrameHandler();
         ByteBuf in = Unpooled.directBuffer();
         for (int at = 0; at < stream.length; at += piece) {
@@ -80,8 +80,8 @@ class FrameDecoderTest {
     private FrameHandler pausingAfterEachMethod() {
         return new NoOpFrameHandler() {
             @Override
-            public void onChannelMethod(int channel, ChannelMethod method) {
-                recorder.onChannelMethod(channel, method);
+            public void onChannelMethod(int channel, int id, ChannelMethod method) {
+                recorder.onChannelMethod(channel, id, method);
                 decoder.pause();
             }
         };
@@ -93,8 +93,8 @@ class FrameDecoderTest {
         ByteBuf in = Unpooled.wrappedBuffer(RawFrames.join(RawFrames.txSelect(1), RawFrames.txCommit(1)));
         FrameHandler failing = new NoOpFrameHandler() {
             @Override
-            public void onChannelMethod(int channel, ChannelMethod method) {
-                recorder.onChannelMethod(channel, method);
+            public void onChannelMethod(int channel, int id, ChannelMethod method) {
+                recorder.onChannelMethod(channel, id, method);
                 if (recorder.calls.size() == 1) {
                     throw failure;
                 }

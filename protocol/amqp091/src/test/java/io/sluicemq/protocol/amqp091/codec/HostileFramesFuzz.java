@@ -81,7 +81,7 @@ public final class HostileFramesFuzz {
     }
 
     private static Outcome decode(byte[] stream, SplittableRandom random, boolean direct) {
-        FrameDecoder decoder = new FrameDecoder(new ShortStringCache());
+        FrameDecoder decoder = new FrameDecoder(new ShortStringCache(_ -> true));
         if (random.nextBoolean()) {
             decoder.frameMax(131_072);
         }

@@ -6,10 +6,10 @@ import io.netty.buffer.ByteBuf;
 class NoOpFrameHandler implements FrameHandler {
 
     @Override
-    public void onConnectionMethod(ConnectionMethod method) {}
+    public void onConnectionMethod(int id, ConnectionMethod method) {}
 
     @Override
-    public void onChannelMethod(int channel, ChannelMethod method) {}
+    public void onChannelMethod(int channel, int id, ChannelMethod method) {}
 
     @Override
     public void onPublish(

@@ -27,13 +27,18 @@ final class RecordingFrameHandler implements FrameHandler {
     /** All callbacks in order. Connection methods are stored unwrapped. */
     final List<Object> calls = new ArrayList<>();
 
+    /** The ID of the last connection or channel method. */
+    int lastId;
+
     @Override
-    public void onConnectionMethod(ConnectionMethod method) {
+    public void onConnectionMethod(int id, ConnectionMethod method) {
+        lastId = id;
         calls.add(method);
     }
 
     @Override
-    public void onChannelMethod(int channel, ChannelMethod method) {
+    public void onChannelMethod(int channel, int id, ChannelMethod method) {
+        lastId = id;
         calls.add(new OnChannel(channel, method));
     }
 

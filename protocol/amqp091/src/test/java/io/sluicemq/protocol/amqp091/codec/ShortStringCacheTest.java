@@ -14,7 +14,7 @@ import org.junit.jupiter.api.Test;
 
 class ShortStringCacheTest {
 
-    private final ShortStringCache cache = new ShortStringCache();
+    private final ShortStringCache cache = new ShortStringCache(_ -> true);
 
     @Test
     void shouldReturnTheSameInstanceForTheSameBytes() {
