@@ -170,7 +170,7 @@ public final class MoveCoordinator {
 
     private void advanceSource(MoveSide side, Placement placement, @Nullable VirtualHostCopy copy) {
         String target = side.move.target();
-        if (side.failure instanceof MoveFailure failure) {
+        if (side.failure() instanceof MoveFailure failure) {
             cancel(side, failure);
         } else if (copy == null || !placement.refersTo(copy)) {
             if (!reportsFrozen(target, side)) {
@@ -198,7 +198,7 @@ public final class MoveCoordinator {
                             placement.shard());
                 }
             });
-        } else if (side.failure instanceof MoveFailure failure) {
+        } else if (side.failure() instanceof MoveFailure failure) {
             cancel(side, failure);
         } else if (copy != null && copy.state() == State.ACTIVE) {
             cancel(side, new MoveFailure("shard " + self + " has an unused copy of it", false));

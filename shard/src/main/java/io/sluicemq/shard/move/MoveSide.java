@@ -8,12 +8,15 @@ abstract sealed class MoveSide permits MoveSource, MoveTarget {
     final String name;
     final Placement.Move move;
     /** The first failure, for which the coordinator cancels the move. */
-    @Nullable
-    MoveFailure failure;
+    private @Nullable MoveFailure failure;
 
     MoveSide(String name, Placement.Move move) {
         this.name = name;
         this.move = move;
+    }
+
+    final @Nullable MoveFailure failure() {
+        return failure;
     }
 
     final void fail(MoveFailure cause) {

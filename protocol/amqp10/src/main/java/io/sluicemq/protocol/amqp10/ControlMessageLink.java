@@ -77,7 +77,7 @@ abstract sealed class ControlMessageLink extends Amqp10Link permits TransactionC
             onAborted();
             return;
         }
-        partial.settled |= transfer.getSettled();
+        partial.settleIf(transfer.getSettled());
         if (partial.length() + length > maxBytes) {
             throw Amqp10Exception.link(LinkError.MESSAGE_SIZE_EXCEEDED, description + " is too large");
         }
@@ -106,12 +106,12 @@ abstract sealed class ControlMessageLink extends Amqp10Link permits TransactionC
     /** The peer may settle a delivery before its last transfer arrives. */
     void settledByPeer(int first, int last) {
         if (partial != null && partial.id - first >= 0 && last - partial.id >= 0) {
-            partial.settled = true;
+            partial.settleIf(true);
         }
     }
 
     final void settle(PartialDelivery delivery, DeliveryState state) {
-        if (!delivery.settled && !closed) {
+        if (!delivery.isSettled() && !closed) {
             session().dispositions().disposeIncoming(delivery.id, true, state);
         }
     }

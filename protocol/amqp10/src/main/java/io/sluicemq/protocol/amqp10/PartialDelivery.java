@@ -25,14 +25,12 @@ final class PartialDelivery {
 
     final int id;
     final ByteBuffer tag;
-    boolean settled;
+    private boolean settled;
     /** Null if the delivery is pre-settled or addressed to a coordinator. */
-    @Nullable
-    IncomingDelivery received;
+    private @Nullable IncomingDelivery received;
     /** True for a resumed delivery, whose payload is ignored. */
-    boolean resumes;
-    @Nullable
-    DeliveryState state;
+    private boolean resumes;
+    private @Nullable DeliveryState state;
     /** The message-format (§2.8.11). */
     final int format;
     private byte[] bytes = {};
@@ -72,6 +70,37 @@ final class PartialDelivery {
         if (next.hasMessageFormat() && (int) next.getMessageFormat() != format) {
             throw Amqp10Exception.link(AmqpError.INVALID_FIELD, "message-format changed within a multi-frame delivery");
         }
+    }
+
+    boolean isSettled() {
+        return settled;
+    }
+
+    /** A delivery stays settled once any of its transfers has settled it. */
+    void settleIf(boolean condition) {
+        settled |= condition;
+    }
+
+    boolean resumes() {
+        return resumes;
+    }
+
+    void markResumed() {
+        resumes = true;
+    }
+
+    @Nullable
+    IncomingDelivery received() {
+        return received;
+    }
+
+    void setReceived(@Nullable IncomingDelivery value) {
+        received = value;
+    }
+
+    @Nullable
+    DeliveryState state() {
+        return state;
     }
 
     int length() {

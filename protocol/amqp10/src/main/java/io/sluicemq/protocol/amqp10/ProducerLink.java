@@ -245,7 +245,7 @@ sealed class ProducerLink extends TerminusLink permits PeerProducerLink {
             ByteBuffer tag = PartialDelivery.tag(transfer);
             if (transfer.getResume()) {
                 partial = new PartialDelivery(transfer, tag);
-                partial.resumes = true;
+                partial.markResumed();
                 ignoreResumed(transfer);
                 return;
             }
@@ -258,7 +258,7 @@ sealed class ProducerLink extends TerminusLink permits PeerProducerLink {
                 return;
             }
             partial = new PartialDelivery(transfer, tag);
-            partial.received = track(transfer, tag);
+            partial.setReceived(track(transfer, tag));
             if (partialPayload == null) {
                 partialPayload = new MultiFramePayload(this);
             }
@@ -272,8 +272,8 @@ sealed class ProducerLink extends TerminusLink permits PeerProducerLink {
             replenishCredit();
             return;
         }
-        partial.settled |= settles(transfer);
-        if (partial.resumes) {
+        partial.settleIf(settles(transfer));
+        if (partial.resumes()) {
             ignoreResumed(transfer);
             return;
         }
@@ -331,13 +331,13 @@ sealed class ProducerLink extends TerminusLink permits PeerProducerLink {
         PartialDelivery assembled = requireNonNull(partial);
         partial = null;
         routingTag = assembled.tag;
-        complete(stillUnsettled(assembled), assembled.format, assembled.state, payload, bytes, 0, 0, stored);
+        complete(stillUnsettled(assembled), assembled.format, assembled.state(), payload, bytes, 0, 0, stored);
     }
 
     /** Returns the state of the partly received delivery, or null. */
     @Nullable
     DeliveryState partialState() {
-        return partial == null ? null : partial.state;
+        return partial == null ? null : partial.state();
     }
 
     /** Starts tracking a delivery; returns null if it is pre-settled. */
@@ -353,14 +353,14 @@ sealed class ProducerLink extends TerminusLink permits PeerProducerLink {
 
     /** Returns null if the peer settled the delivery while sending it. */
     private @Nullable IncomingDelivery stillUnsettled(PartialDelivery assembled) {
-        if (assembled.received == null || assembled.received.isSettled()) {
+        if (assembled.received() == null || assembled.received().isSettled()) {
             return null;
         }
-        if (assembled.settled) {
-            removeUnsettled(assembled.received);
+        if (assembled.isSettled()) {
+            removeUnsettled(assembled.received());
             return null;
         }
-        return assembled.received;
+        return assembled.received();
     }
 
     private boolean settles(Transfer transfer) {
@@ -383,7 +383,7 @@ sealed class ProducerLink extends TerminusLink permits PeerProducerLink {
         if (partialPayload != null) {
             partialPayload.abort();
         }
-        IncomingDelivery unsettled = partial == null ? null : partial.received;
+        IncomingDelivery unsettled = partial == null ? null : partial.received();
         partial = null;
         if (unsettled != null && !unsettled.isSettled()) {
             removeUnsettled(unsettled);
@@ -723,7 +723,7 @@ sealed class ProducerLink extends TerminusLink permits PeerProducerLink {
     void onEnded(LinkEndCause end, boolean orderly) {
         if (partial != null && !isEndedByPeer(end)) {
             connection().transactions().onTransferLost(
-                    partial.state, LinkError.DETACH_FORCED, "link ended before the message was fully received");
+                    partial.state(), LinkError.DETACH_FORCED, "link ended before the message was fully received");
         }
         dropPartial();
         // After a closing detach, the pending outcomes are still sent. A sender that reattaches sends its messages again.

@@ -86,7 +86,7 @@ final class TransactionCoordinatorLink extends ControlMessageLink {
             reject(delivery, AmqpError.NOT_IMPLEMENTED, "distributed transactions are not supported");
             return;
         }
-        if (delivery.settled) {
+        if (delivery.isSettled()) {
             detach(Amqp10Exception.link(AmqpError.ILLEGAL_STATE, "transaction declare must not be pre-settled"));
             return;
         }
@@ -125,7 +125,7 @@ final class TransactionCoordinatorLink extends ControlMessageLink {
 
     /** Detaches the link if an outcome cannot carry the error (part 4, §4.2 and §4.3). */
     private void reject(PartialDelivery delivery, Symbol condition, String description) {
-        if (!delivery.settled && OutcomeNegotiator.supportsRejected(remoteAttach().getSource())) {
+        if (!delivery.isSettled() && OutcomeNegotiator.supportsRejected(remoteAttach().getSource())) {
             settle(delivery, new Rejected().setError(new ErrorCondition(condition, description)));
         } else if (attached()) {
             detach(Amqp10Exception.link(condition, description));

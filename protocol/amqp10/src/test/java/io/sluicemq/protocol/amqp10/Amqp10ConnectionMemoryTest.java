@@ -85,8 +85,8 @@ class Amqp10ConnectionMemoryTest {
 
         partial.retainState(new TransactionalState().setTxnId(new Binary(new byte[60_000])).setOutcome(new Modified()));
 
-        assertThat(((TransactionalState) partial.state).getTxnId().getLength()).isZero();
-        assertThat(((TransactionalState) partial.state).getOutcome()).isNull();
+        assertThat(((TransactionalState) partial.state()).getTxnId().getLength()).isZero();
+        assertThat(((TransactionalState) partial.state()).getOutcome()).isNull();
     }
 
     @Test

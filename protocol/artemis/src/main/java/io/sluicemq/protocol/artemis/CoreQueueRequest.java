@@ -29,8 +29,8 @@ final class CoreQueueRequest {
     /** The requested attributes that the broker does not have. */
     final List<String> unsupported = new ArrayList<>();
 
-    byte routingType = CoreHeader.UNSPECIFIED;
-    boolean autoCreated;
+    final byte routingType;
+    final boolean autoCreated;
 
     CoreQueueRequest(byte type, PacketReader in) {
         address = in.name();
@@ -39,13 +39,11 @@ final class CoreQueueRequest {
         durable = in.bool();
         shared = type == PacketType.CREATE_SHARED_QUEUE || type == PacketType.CREATE_SHARED_QUEUE_V2;
         temporary = !shared && in.bool();
-        if (type == PacketType.CREATE_SHARED_QUEUE_V2) {
-            routingType = in.int8();
-        }
+        byte sharedType = type == PacketType.CREATE_SHARED_QUEUE_V2 ? in.int8() : CoreHeader.UNSPECIFIED;
         requiresResponse = in.bool();
+        autoCreated = type == PacketType.CREATE_QUEUE_V2 && in.bool();
+        routingType = type == PacketType.CREATE_QUEUE_V2 ? in.int8() : sharedType;
         if (type == PacketType.CREATE_QUEUE_V2) {
-            autoCreated = in.bool();
-            routingType = in.int8();
             readAttributes(in.int32(), in.bool(), in);
         } else if (type == PacketType.CREATE_SHARED_QUEUE_V2) {
             readAttributes(has(in) ? in.int32() : -1, has(in) && in.bool(), in);

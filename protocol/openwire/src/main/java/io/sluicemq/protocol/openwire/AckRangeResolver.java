@@ -90,7 +90,7 @@ final class AckRangeResolver {
         Entry last = find(all, lastId);
         List<Entry> skipped = all.stream().filter(each -> precedes(each, first)).toList();
         if (skipped.size() > unidentified) {
-            skipped.forEach(each -> each.sent.rolledBack = true);
+            skipped.forEach(each -> each.sent.setRolledBack(true));
             nonBlocking = true;
         }
         int total = count + unidentified;
@@ -104,15 +104,15 @@ final class AckRangeResolver {
         }
         List<Entry> candidates = covered.size() >= total || last == null
                 ? covered
-                : all.stream().filter(each -> !precedes(last, each) && (each.sent.consumed || !namesEach)).toList();
+                : all.stream().filter(each -> !precedes(last, each) && (each.sent.isConsumed() || !namesEach)).toList();
         if (candidates.size() == total) {
             covered = candidates;
         }
         boolean consistent = last != null && candidates.size() >= total;
         for (Entry each : consistent ? candidates : covered) {
-            each.sent.rolledBack |= type == AckType.REDELIVERED;
-            each.sent.poisoned = (type == AckType.POISON && !precedes(each, first))
-                    || (each.sent.poisoned && each.id != firstId && each.id != lastId);
+            each.sent.setRolledBack(each.sent.isRolledBack() || type == AckType.REDELIVERED);
+            each.sent.setPoisoned((type == AckType.POISON && !precedes(each, first))
+                    || (each.sent.isPoisoned() && each.id != firstId && each.id != lastId));
         }
         mayReorder = true;
         if (type != AckType.REDELIVERED) {
@@ -137,9 +137,9 @@ final class AckRangeResolver {
 
     /** Unidentified messages must not occupy the prefetch window, or the client may never acknowledge again. */
     private static void freeWindow(List<Entry> candidates, int consumed) {
-        long missing = consumed - candidates.stream().filter(each -> each.sent.consumed).count();
+        long missing = consumed - candidates.stream().filter(each -> each.sent.isConsumed()).count();
         for (Entry each : candidates) {
-            if (!each.sent.consumed && missing-- > 0) {
+            if (!each.sent.isConsumed() && missing-- > 0) {
                 each.sent.markConsumed(each.source);
             }
         }
@@ -161,6 +161,6 @@ final class AckRangeResolver {
         return later != null
                 && earlier.id < later.id
                 && (fifo || earlier.sent.priority >= later.sent.priority)
-                && !(nonBlocking && earlier.sent.rolledBack);
+                && !(nonBlocking && earlier.sent.isRolledBack());
     }
 }

@@ -294,7 +294,7 @@ final class OpenWireConsumer {
         } else if (isCurrent(ack)) {
             Outcome otherwise = outcome == Outcome.POISONED ? Outcome.ACCEPTED : outcome;
             for (AckRangeResolver.Entry each : ranges.resolve(first, last, count, ack.type()).entries()) {
-                settle(each.id(), each.id(), each.sent().poisoned ? Outcome.POISONED : otherwise, completion);
+                settle(each.id(), each.id(), each.sent().isPoisoned() ? Outcome.POISONED : otherwise, completion);
             }
         } else if (outcome == Outcome.POISONED && ack.last() != null && connection.hasIssued(ack.last().deliveryId())) {
             // The range starts before a failover, and the client has dropped all of it.
@@ -374,7 +374,7 @@ final class OpenWireConsumer {
         List<Delivery> deliveries = new ArrayList<>();
         UnackedDeliveries.Visitor<SentDelivery, ConsumerSource> take = (deliveryId, sent, source) -> {
             sent.markConsumed(source);
-            sent.abandoned = false;
+            sent.setAbandoned(false);
             taken.add(deliveryId, sent, source);
             deliveries.add(sent.delivery);
         };
@@ -384,7 +384,7 @@ final class OpenWireConsumer {
         } else if (!closed && isCurrent(ack)) {
             AckRangeResolver.Coverage coverage = ranges.resolve(from == first ? first : -1, last, added, ack.type());
             for (AckRangeResolver.Entry each : coverage.entries()) {
-                if (each.sent().poisoned) {
+                if (each.sent().isPoisoned()) {
                     settle(each.id(), each.id(), Outcome.POISONED, null);
                 } else if (coverage.consistent()) {
                     unacked.remove(each.id(), take);
@@ -410,7 +410,7 @@ final class OpenWireConsumer {
         if (rollback == Rollback.KNOWN) {
             xaRange = null;
         } else {
-            taken.forEach(0, Long.MAX_VALUE, (_, sent, _) -> sent.abandoned = true);
+            taken.forEach(0, Long.MAX_VALUE, (_, sent, _) -> sent.setAbandoned(true));
         }
         unacked.restore(taken);
         if (rollback == Rollback.PREPARED) {
@@ -436,12 +436,12 @@ final class OpenWireConsumer {
         if (xaRange != null && xaRange.first == first) {
             xaRange = null;
         }
-        unacked.forEach(xaRange == null ? 0 : first, Long.MAX_VALUE, (_, sent, _) -> sent.abandoned = false);
+        unacked.forEach(xaRange == null ? 0 : first, Long.MAX_VALUE, (_, sent, _) -> sent.setAbandoned(false));
     }
 
     private void requeueAbandoned(long from, long to) {
         unacked.forEach(from, to, (deliveryId, sent, _) -> {
-            if (sent.abandoned) {
+            if (sent.isAbandoned()) {
                 settle(deliveryId, deliveryId, Outcome.REQUEUED, null);
             }
         });
@@ -478,7 +478,7 @@ final class OpenWireConsumer {
         CommandSteps steps = new CommandSteps(_ -> connection.loop().execute(() -> {
             boolean returnsMessages = unacked.size() > 0;
             unacked.removeUpTo(Long.MAX_VALUE, (deliveryId, sent, _) -> {
-                boolean seen = !known || sent.consumed || deliveryId <= lastDeliveredId;
+                boolean seen = !known || sent.isConsumed() || deliveryId <= lastDeliveredId;
                 sent.delivery.settle(seen ? Outcome.REQUEUED : Outcome.RELEASED);
             });
             // The next consumer must find the returned messages in their place.
