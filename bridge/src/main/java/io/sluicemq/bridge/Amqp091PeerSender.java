@@ -59,7 +59,7 @@ final class Amqp091PeerSender extends Amqp091PeerAttachment implements PeerSende
 
     @Override
     void onOpened() {
-        handler.onAttach(this, new Attach().setMaxMessageSize(UnsignedLong.valueOf(connection.maxBodyBytes)));
+        handler.onAttach(this, new Attach().setMaxMessageSize(UnsignedLong.valueOf(connection.maxBodyBytes())));
     }
 
     @Override
@@ -146,7 +146,7 @@ final class Amqp091PeerSender extends Amqp091PeerAttachment implements PeerSende
         Message message = unsent.element().message();
         if (needsConversion(message)) {
             var context = new BodyConversion.Context(peer.loop(), peer.session().conversions(),
-                    (BodyCodec) connection.client.codec().format(), connection.maxBodyBytes);
+                    (BodyCodec) connection.client.codec().format(), connection.maxBodyBytes());
             releaseLarge = BodyConversion.request(context, message, null, Callback.of(this::read, error -> {
                 releaseLarge = () -> {};
                 onFailed(error);
@@ -162,11 +162,11 @@ final class Amqp091PeerSender extends Amqp091PeerAttachment implements PeerSende
         if (!(message.chunks() instanceof ChunkedBody chunks)) {
             publish(head);
             then(this::endLarge);
-        } else if (chunks.length() > connection.maxBodyBytes) {
+        } else if (chunks.length() > connection.maxBodyBytes()) {
             Delivery delivery = unsent.remove();
             requireNonNull(consumer).written(delivery.windowBytes());
             handler.onOutcome(delivery, new Rejected().setError(new ErrorCondition(LinkError.MESSAGE_SIZE_EXCEEDED,
-                    "a message exceeds the size limit of " + connection.maxBodyBytes + " bytes")));
+                    "a message exceeds the size limit of " + connection.maxBodyBytes() + " bytes")));
             then(this::endLarge);
         } else {
             load(head, chunks);
@@ -233,7 +233,7 @@ final class Amqp091PeerSender extends Amqp091PeerAttachment implements PeerSende
     public void onFailed(String reason) {
         Matcher size = SIZE_LIMIT.matcher(reason);
         if (size.find()) {
-            connection.maxBodyBytes = Math.min(connection.maxBodyBytes, Long.parseLong(size.group(1)));
+            connection.limitBodies(Long.parseLong(size.group(1)));
         }
         super.onFailed(reason);
     }

@@ -141,12 +141,8 @@ public final class LinkEngine implements LinkAdmin {
     /**
      * Applies the configuration at startup or on reload. Unchanged entries stay connected, changed ones drain and
      * reconnect, and the in-doubt messages of removed ones are requeued. The result does not wait for any connection.
+     * An entry that is not in {@code running} only keeps its queues and messages.
      */
-    public CompletableFuture<Void> apply(List<LinkConfig> configs) {
-        return apply(configs, configs);
-    }
-
-    /** Like {@link #apply(List)}, but an entry that is not in {@code running} only keeps its queues and messages. */
     public CompletableFuture<Void> apply(List<LinkConfig> configs, List<LinkConfig> running) {
         return on(home, () -> {
             change = change.exceptionally(reportedToItsCaller -> null)

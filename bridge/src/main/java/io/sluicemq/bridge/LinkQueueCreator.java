@@ -146,10 +146,4 @@ final class LinkQueueCreator implements SessionListener {
 
     @Override
     public void onCloseRequested(String reason) {}
-
-    @Override
-    public void onResourceAlarm(String reason) {}
-
-    @Override
-    public void onResourceAlarmCleared() {}
 }

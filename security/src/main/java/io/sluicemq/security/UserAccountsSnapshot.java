@@ -38,12 +38,10 @@ public final class UserAccountsSnapshot {
         this.decoys = decoys;
     }
 
-    /** Throws {@link IllegalArgumentException} if two names are equal, before or after SASLprep (RFC 4013). */
-    public static UserAccountsSnapshot of(Collection<User> users) {
-        return of(users, null);
-    }
-
-    /** Like {@link #of(Collection)}, with the users file's secret for decoy keys, or null if there is no file. */
+    /**
+     * @param decoySecret the users file's secret for decoy keys, or null if there is no file
+     * @throws IllegalArgumentException if two names are equal, before or after SASLprep (RFC 4013)
+     */
     public static UserAccountsSnapshot of(Collection<User> users, byte @Nullable [] decoySecret) {
         Map<String, User> byName = new HashMap<>();
         Map<String, User> byPreparedName = new HashMap<>();

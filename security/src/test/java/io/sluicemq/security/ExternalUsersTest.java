@@ -45,7 +45,7 @@ class ExternalUsersTest {
 
     @Test
     void shouldRefuseTheNameOfShardsOnABrokerWithoutShards() {
-        try (var users = new ExternalUsers(new SnapshotRef<>(UserAccountsSnapshot.of(List.of())))) {
+        try (var users = new ExternalUsers(new SnapshotRef<>(UserAccountsSnapshot.of(List.of(), null)))) {
             users.configure(List.of(new OpenDirectory(IdentityProvider.LDAP, Duration.ofHours(1))), List::of);
 
             assertThat(login(users, "ann").name()).isEqualTo("ann");

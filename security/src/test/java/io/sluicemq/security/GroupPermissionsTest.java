@@ -76,7 +76,7 @@ class GroupPermissionsTest {
 
     @Test
     void shouldCombineTheRolesAndLimitsOfGroups() {
-        var groups = UserAccountsSnapshot.of(List.of()).withGroups(Map.of(
+        var groups = UserAccountsSnapshot.of(List.of(), null).withGroups(Map.of(
                 "low", UserAccess.NONE.withRole(Optional.of(AdminRole.MONITOR))
                         .withLimits(new UserLimits(Map.of(UserLimit.CONNECTIONS, 1L, UserLimit.QUEUES, 9L))),
                 "high", access(grant("a")).withRole(Optional.of(AdminRole.OPERATOR))

@@ -44,7 +44,7 @@ class SaslAuthenticatorIT {
     private final ManualLoop loop = ManualLoop.single();
     private final SnapshotRef<UserAccountsSnapshot> users = new SnapshotRef<>(UserAccountsSnapshot.of(List.of(
             new User("guest", "guest", true, UserAccess.ALL),
-            new User("jürgen", "pässword", false, UserAccess.allIn(Set.of("/", "shop"))))));
+            new User("jürgen", "pässword", false, UserAccess.allIn(Set.of("/", "shop")))), null));
     private final SaslAuthenticator authenticator = new SaslAuthenticator(users, false, NO_THROTTLING);
     private final SaslAuthenticator permissive = new SaslAuthenticator(users, true, NO_THROTTLING);
     private final LogCapture log = new LogCapture();
@@ -138,7 +138,7 @@ class SaslAuthenticatorIT {
         var own = new SaslAuthenticator(
                 new SnapshotRef<>(
                         UserAccountsSnapshot
-                                .of(List.of(new User(name, password, false, UserAccess.ALL)))),
+                                .of(List.of(new User(name, password, false, UserAccess.ALL)), null)),
                 false, NO_THROTTLING);
         assertThat(login(own, "PLAIN", plain("", name, password), REMOTE).principal.name()).isEqualTo(name);
         assertThat(login(own, "AMQPLAIN", table("LOGIN", name, "PASSWORD", password), REMOTE).principal.name())
@@ -174,7 +174,7 @@ class SaslAuthenticatorIT {
     void shouldAcceptMultiKilobytePassword() {
         String token = "t".repeat(6 << 10);
         users.publish(
-                UserAccountsSnapshot.of(List.of(new User("service", token, false, UserAccess.ALL))));
+                UserAccountsSnapshot.of(List.of(new User("service", token, false, UserAccess.ALL)), null));
         assertThat(login("PLAIN", plain("", "service", token), REMOTE).principal.name())
                 .isEqualTo("service");
         assertThat(login("AMQPLAIN", table("LOGIN", "service", "PASSWORD", token), REMOTE).principal.name())
@@ -350,7 +350,7 @@ class SaslAuthenticatorIT {
     @org.junit.jupiter.api.Tag("full")
     void shouldUseCurrentUserSnapshot() {
         users.publish(
-                UserAccountsSnapshot.of(List.of(new User("new", "one", false, UserAccess.ALL))));
+                UserAccountsSnapshot.of(List.of(new User("new", "one", false, UserAccess.ALL)), null));
         assertThat(login("PLAIN", plain("", "new", "one"), REMOTE).principal).isNotNull();
         assertRefused(login("PLAIN", plain("", "guest", "guest"), LOCAL), "unknown user");
     }
@@ -373,7 +373,7 @@ class SaslAuthenticatorIT {
     void shouldReturnCurrentAccessOnSecretUpdate() {
         users.publish(
                 UserAccountsSnapshot.of(
-                        List.of(new User("jürgen", "new", false, UserAccess.allIn(Set.of("/"))))));
+                        List.of(new User("jürgen", "new", false, UserAccess.allIn(Set.of("/")))), null));
         UserPrincipal before = UserPrincipal.named("jürgen", UserAccess.allIn(Set.of("/", "shop")));
         assertThat(renewal(before, "new", REMOTE).principal.canAccess("shop")).isFalse();
     }
@@ -492,7 +492,7 @@ class SaslAuthenticatorIT {
         var user = new User("name", "secret-word", false, UserAccess.ALL);
         var told = new ArrayList<String>();
         told.add(user.toString());
-        told.add(UserAccountsSnapshot.of(List.of(user)).toString());
+        told.add(UserAccountsSnapshot.of(List.of(user), null).toString());
         told.add(user.password().toString());
         told.add(SaslPlainResponseParser.read(plain("", "name", "secret-word")).toString());
         login("PLAIN", plain("", "name", "secret-word"), LOCAL);
@@ -516,7 +516,7 @@ class SaslAuthenticatorIT {
                 .hasMessageNotContaining("secret");
         assertThatThrownBy(
                 () -> UserAccountsSnapshot.of(List.of(new User("a", "x", false, UserAccess.ALL),
-                        new User("a", "y", false, UserAccess.ALL))))
+                        new User("a", "y", false, UserAccess.ALL)), null))
                 .isInstanceOf(IllegalArgumentException.class)
                 .hasMessageContaining("'a'");
     }

@@ -43,7 +43,7 @@ class ScramIT {
             new User("a,b=c", "x", false, UserAccess.ALL),
             new User("IX", "Ⅳ\u00ad", false, UserAccess.ALL),
             new User("control", "tab\there", false, UserAccess.ALL),
-            new User("guest", "guest", true, UserAccess.ALL))));
+            new User("guest", "guest", true, UserAccess.ALL)), null));
     private final SaslAuthenticator authenticator = new SaslAuthenticator(users, false, NO_THROTTLING);
     private final LogCapture log = new LogCapture();
 
@@ -115,7 +115,7 @@ class ScramIT {
         assertRefused(login("user\u0007", "pencil"), "user name contains prohibited characters");
         assertThatThrownBy(
                 () -> UserAccountsSnapshot.of(List.of(new User("IX", "x", false, UserAccess.ALL),
-                        new User("\u2168", "x", false, UserAccess.ALL))))
+                        new User("\u2168", "x", false, UserAccess.ALL)), null))
                 .isInstanceOf(IllegalArgumentException.class)
                 .hasMessageContaining("SASLprep");
     }
@@ -154,7 +154,7 @@ class ScramIT {
         assertThat(salt("SHA-256", "nobody")).isNotEqualTo(salt("SHA-512", "nobody"));
         String before = salt("SHA-256", "user");
         users.publish(
-                UserAccountsSnapshot.of(List.of(new User("nobody", "now", false, UserAccess.ALL))));
+                UserAccountsSnapshot.of(List.of(new User("nobody", "now", false, UserAccess.ALL)), null));
         assertThat(salt("SHA-256", "user")).isEqualTo(before);
         assertThat(login("nobody", "now").principal.name()).isEqualTo("nobody");
     }

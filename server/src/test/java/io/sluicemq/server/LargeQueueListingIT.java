@@ -34,6 +34,7 @@ import io.sluicemq.store.JournalOptions;
 import io.sluicemq.store.ThreadWorkerScheduler;
 import io.sluicemq.store.disk.FileSystemDisk;
 import io.sluicemq.transport.NettyLoopGroup;
+import io.sluicemq.transport.SocketBudget;
 import io.sluicemq.transport.SocketIoBackend;
 import java.lang.reflect.Proxy;
 import java.nio.charset.StandardCharsets;
@@ -70,7 +71,8 @@ class LargeQueueListingIT {
 
     @BeforeAll
     static void declare(@TempDir Path journal) throws Exception {
-        loops = new NettyLoopGroup(2, SocketIoBackend.preferred(), new TaskFailureHandler(), Duration.ZERO);
+        loops = new NettyLoopGroup(2, SocketIoBackend.preferred(), new TaskFailureHandler(), Duration.ZERO,
+                SocketBudget.unlimited());
         store = RecoveredBrokerState.open(new FileSystemDisk(journal),
                 JournalOptions.defaults().withSegmentBytes(1 << 20), new ThreadWorkerScheduler("listing-"));
         BrokerEngine engine = new BrokerEngine(new BrokerConfig(List.of("/"), 64L << 20), loops.all(), store);

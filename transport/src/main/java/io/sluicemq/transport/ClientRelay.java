@@ -84,11 +84,6 @@ public final class ClientRelay implements Protocol {
         return connection;
     }
 
-    @Override
-    public byte[] protocolHeader() {
-        return new byte[0];
-    }
-
     private void logTimeout(String reason) {
         LogEvent.CLIENT_FORWARDING_FAILED.log(LOG, failureLog, System.nanoTime(),
                 "Closed a client that cannot be forwarded: {}", reason);

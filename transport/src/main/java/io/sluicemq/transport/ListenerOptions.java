@@ -85,10 +85,6 @@ public record ListenerOptions(
                 clients);
     }
 
-    public ListenerOptions withTls(@Nullable TlsServerContext newTls) {
-        return withSecurity(newTls, clients);
-    }
-
     public ListenerOptions withSecurity(@Nullable TlsServerContext newTls, ClientPolicy newClients) {
         return new ListenerOptions(
                 host,

@@ -53,11 +53,6 @@ public final class NettyLoopGroup implements AutoCloseable {
         this(count, kind, failures, maxReadDelay, budget, PooledByteBufAllocator.DEFAULT);
     }
 
-    /** Starts event loops whose sockets have no common limits. */
-    public NettyLoopGroup(int count, SocketIoBackend kind, TaskFailureHandler failures, Duration maxReadDelay) {
-        this(count, kind, failures, maxReadDelay, SocketBudget.unlimited());
-    }
-
     NettyLoopGroup(
             int count, SocketIoBackend kind, TaskFailureHandler failures, Duration maxReadDelay, SocketBudget budget,
             ByteBufAllocator allocator) {

@@ -88,7 +88,7 @@ public final class SocketBudget {
         return PlatformDependent.maxDirectMemory();
     }
 
-    static SocketBudget unlimited() {
+    public static SocketBudget unlimited() {
         return new SocketBudget(Limits.NONE, new ResourceRegistry());
     }
 

@@ -73,12 +73,6 @@ public final class TlsServerContext {
         this.fingerprint = fingerprint;
     }
 
-    /** Loads a context from files that need no passwords. */
-    public static TlsServerContext read(Path certificate, Path key, @Nullable Path clientCa, ClientAuth clientAuth,
-            Version minVersion) throws TlsFileException {
-        return read(certificate, key, clientCa, clientAuth, minVersion, KeyPasswords.NONE);
-    }
-
     /**
      * Loads a context from {@link TlsFiles}.
      *

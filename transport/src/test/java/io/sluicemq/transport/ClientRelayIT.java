@@ -42,7 +42,8 @@ class ClientRelayIT {
     private static final byte[] FRAME = {0, 0, 0, 1, 42};
 
     private final TaskFailureHandler failures = new TaskFailureHandler();
-    private final NettyLoopGroup loops = new NettyLoopGroup(2, SocketIoBackend.preferred(), failures, Duration.ZERO);
+    private final NettyLoopGroup loops =
+            new NettyLoopGroup(2, SocketIoBackend.preferred(), failures, Duration.ZERO, SocketBudget.unlimited());
     private final TcpConnector connector = new TcpConnector(loops, Duration.ofSeconds(30));
     private final ClientRelay relay = new ClientRelay("b", loops.all(), connector, StubProtocol.echo());
     private TcpListener follower;

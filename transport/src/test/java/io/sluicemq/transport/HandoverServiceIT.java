@@ -48,7 +48,8 @@ class HandoverServiceIT {
     private static final UserPrincipal ANN = UserPrincipal.named("ann", UserAccess.ALL);
 
     private final TaskFailureHandler failures = new TaskFailureHandler();
-    private final NettyLoopGroup loops = new NettyLoopGroup(2, SocketIoBackend.preferred(), failures, Duration.ZERO);
+    private final NettyLoopGroup loops =
+            new NettyLoopGroup(2, SocketIoBackend.preferred(), failures, Duration.ZERO, SocketBudget.unlimited());
     private final TcpConnector connector = new TcpConnector(loops, Duration.ofSeconds(30));
     private StubShard a;
     private StubShard b;

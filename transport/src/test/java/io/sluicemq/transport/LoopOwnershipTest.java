@@ -32,7 +32,7 @@ class LoopOwnershipTest {
     @BeforeEach
     void start() {
         assumeTrue(SocketIoBackend.EPOLL.isAvailable());
-        loops = new NettyLoopGroup(3, SocketIoBackend.EPOLL, failures, Duration.ZERO);
+        loops = new NettyLoopGroup(3, SocketIoBackend.EPOLL, failures, Duration.ZERO, SocketBudget.unlimited());
         first = loops.loop(0);
         second = loops.loop(1);
     }

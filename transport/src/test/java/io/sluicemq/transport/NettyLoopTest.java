@@ -47,7 +47,7 @@ class NettyLoopTest {
 
     @BeforeEach
     void start() {
-        loops = new NettyLoopGroup(2, kind, failures, Duration.ofMillis(1));
+        loops = new NettyLoopGroup(2, kind, failures, Duration.ofMillis(1), SocketBudget.unlimited());
         first = loops.loop(0);
         second = loops.loop(1);
     }

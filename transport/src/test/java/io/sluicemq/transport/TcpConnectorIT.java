@@ -36,7 +36,8 @@ class TcpConnectorIT {
     private static TestCertificates certificates;
 
     private final TaskFailureHandler failures = new TaskFailureHandler();
-    private final NettyLoopGroup loops = new NettyLoopGroup(1, SocketIoBackend.preferred(), failures, Duration.ZERO);
+    private final NettyLoopGroup loops =
+            new NettyLoopGroup(1, SocketIoBackend.preferred(), failures, Duration.ZERO, SocketBudget.unlimited());
     private final TcpConnector connector = new TcpConnector(loops, LONG, host -> new InetAddress[] {LOOPBACK});
 
     @BeforeAll

@@ -93,7 +93,7 @@ class TcpListenerIT {
             TestCertificates certificates = TestCertificates.in(dir);
             tls = TlsServerContext.read(
                     certificates.certificate("server"), certificates.key("server"), null,
-                    TlsServerContext.ClientAuth.NONE, TlsServerContext.Version.V1_2);
+                    TlsServerContext.ClientAuth.NONE, TlsServerContext.Version.V1_2, KeyPasswords.NONE);
             client = certificates.client(null);
         }
     }
@@ -651,7 +651,8 @@ class TcpListenerIT {
     // ---- support
 
     private void listen(ListenerOptions options, Protocol... protocols) throws ListenException {
-        listener = TcpListener.open(loops, List.of(protocols), options.withTls(secure ? tls : null));
+        listener = TcpListener.open(loops, List.of(protocols),
+                options.withSecurity(secure ? tls : null, ClientPolicy.DEFAULT));
     }
 
     private Socket connect() throws IOException {

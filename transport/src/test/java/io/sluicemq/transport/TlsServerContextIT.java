@@ -84,14 +84,15 @@ class TlsServerContextIT {
     private void listen(TlsServerContext.ClientAuth clientAuth, Duration detectionTimeout) throws Exception {
         Path issuer = clientAuth == TlsServerContext.ClientAuth.NONE ? null : certificates.certificate("ca");
         TlsServerContext tls = TlsServerContext.read(certificates.certificate("server"), certificates.key("server"),
-                issuer, clientAuth, TlsServerContext.Version.V1_2);
+                issuer, clientAuth, TlsServerContext.Version.V1_2, KeyPasswords.NONE);
         var protocol = new StubProtocol("PEER", wire -> {
             peers.add(wire.peer());
             wire.out().writeInt(7);
             return StubProtocol.echo().open(wire);
         });
         listener = TcpListener.open(
-                loops, List.of(protocol), OPTIONS.withTls(tls).withTimeouts(detectionTimeout, Duration.ofSeconds(2)));
+                loops, List.of(protocol),
+                OPTIONS.withSecurity(tls, ClientPolicy.DEFAULT).withTimeouts(detectionTimeout, Duration.ofSeconds(2)));
     }
 
     private void listen(TlsServerContext.ClientAuth clientAuth) throws Exception {
@@ -244,9 +245,9 @@ class TlsServerContextIT {
     @Test
     void shouldCountPeersWithoutHandshakeAsUnauthenticated() throws Exception {
         TlsServerContext tls = TlsServerContext.read(certificates.certificate("server"), certificates.key("server"),
-                null, TlsServerContext.ClientAuth.NONE, TlsServerContext.Version.V1_2);
+                null, TlsServerContext.ClientAuth.NONE, TlsServerContext.Version.V1_2, KeyPasswords.NONE);
         listener = TcpListener.open(
-                loops, List.of(StubProtocol.echo()), OPTIONS.withTls(tls));
+                loops, List.of(StubProtocol.echo()), OPTIONS.withSecurity(tls, ClientPolicy.DEFAULT));
         plain();
         plain();
         await().until(() -> listener.counters().unauthenticated() == 2);
@@ -347,7 +348,7 @@ class TlsServerContextIT {
         assertThatThrownBy(() -> TlsServerContext.read(
                 certificate, key, clientCa,
                 clientCa == null ? TlsServerContext.ClientAuth.NONE : TlsServerContext.ClientAuth.REQUIRED,
-                TlsServerContext.Version.V1_2))
+                TlsServerContext.Version.V1_2, KeyPasswords.NONE))
                 .isInstanceOfSatisfying(
                         TlsFileException.class, e -> assertThat(e.part()).isEqualTo(part))
                 .hasMessageStartingWith(message);

@@ -17,9 +17,9 @@ public interface SessionListener {
     }
 
     /** Signals that a resource alarm blocks this session. Not repeated before {@link #onResourceAlarmCleared}. */
-    void onResourceAlarm(String reason);
+    default void onResourceAlarm(String reason) {}
 
-    void onResourceAlarmCleared();
+    default void onResourceAlarmCleared() {}
 
     /** Signals that the session is still blocked, but the alarms may apply to fewer of its publishes. */
     default void onResourceAlarmChanged() {}

@@ -1,5 +1,7 @@
 package io.sluicemq.api.transport;
 
+import static java.nio.charset.StandardCharsets.ISO_8859_1;
+
 import io.netty.buffer.ByteBuf;
 
 /** A wire protocol that the broker accepts. May be called from any event loop. */
@@ -9,7 +11,16 @@ public interface Protocol {
     enum Match {
         YES,
         NO,
-        NEED_MORE
+        NEED_MORE;
+
+        /** Compares a connection's first bytes with a signature that has one character per byte. */
+        public static Match of(ByteBuf firstBytes, String signature) {
+            int length = Math.min(firstBytes.readableBytes(), signature.length());
+            if (!signature.startsWith(firstBytes.toString(firstBytes.readerIndex(), length, ISO_8859_1))) {
+                return NO;
+            }
+            return length == signature.length() ? YES : NEED_MORE;
+        }
     }
 
     String name();
@@ -28,6 +39,8 @@ public interface Protocol {
         return false;
     }
 
-    /** Returns the protocol header to send to a peer whose own header was not recognized. */
-    byte[] protocolHeader();
+    /** Returns the protocol header to send to a peer whose own header was not recognized; empty for none. */
+    default byte[] protocolHeader() {
+        return new byte[0];
+    }
 }

@@ -221,11 +221,7 @@ public final class ShardMesh implements ShardNetwork, Protocol {
 
     @Override
     public Match match(ByteBuf firstBytes) {
-        int length = Math.min(firstBytes.readableBytes(), ControlConnection.HEADER.length());
-        if (!ControlConnection.HEADER.startsWith(firstBytes.toString(firstBytes.readerIndex(), length, US_ASCII))) {
-            return Match.NO;
-        }
-        return length == ControlConnection.HEADER.length() ? Match.YES : Match.NEED_MORE;
+        return Match.of(firstBytes, ControlConnection.HEADER);
     }
 
     @Override

@@ -70,8 +70,7 @@ public final class Amqp091LoadClient implements LoadGeneratorClient {
             }
             return (target, body) -> channel.basicPublish(exchange, routingKeys[target], mandatory, properties, body);
         } catch (IOException | ShutdownSignalException e) {
-            throw new BenchmarkException("cannot set up producer " + producer + ": " + FirstFailureRecorder.reason(e),
-                    e);
+            throw BenchmarkException.setUpFailed("producer " + producer, e);
         }
     }
 
@@ -92,8 +91,7 @@ public final class Amqp091LoadClient implements LoadGeneratorClient {
                         new DeliveryHandler(channel, consumer, i, subscriber));
             }
         } catch (IOException | ShutdownSignalException e) {
-            throw new BenchmarkException("cannot set up consumer " + consumer + ": " + FirstFailureRecorder.reason(e),
-                    e);
+            throw BenchmarkException.setUpFailed("consumer " + consumer, e);
         }
     }
 

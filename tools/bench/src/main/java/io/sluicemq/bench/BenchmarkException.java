@@ -14,4 +14,8 @@ public final class BenchmarkException extends Exception {
     public BenchmarkException(String message, @Nullable Throwable cause) {
         super(message, cause);
     }
+
+    static BenchmarkException setUpFailed(String client, Throwable cause) {
+        return new BenchmarkException("cannot set up " + client + ": " + FirstFailureRecorder.reason(cause), cause);
+    }
 }

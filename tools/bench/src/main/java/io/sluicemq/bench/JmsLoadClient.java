@@ -114,8 +114,7 @@ public final class JmsLoadClient implements LoadGeneratorClient {
             }
             return new JmsSender(protocol, session, producers, confirms, plan.confirmWindow());
         } catch (JMSException e) {
-            throw new BenchmarkException("cannot set up producer " + producer + ": " + FirstFailureRecorder.reason(e),
-                    e);
+            throw BenchmarkException.setUpFailed("producer " + producer, e);
         }
     }
 
@@ -133,8 +132,7 @@ public final class JmsLoadClient implements LoadGeneratorClient {
                 from.setMessageListener(listener(i, subscriber));
             }
         } catch (JMSException e) {
-            throw new BenchmarkException("cannot set up consumer " + consumer + ": " + FirstFailureRecorder.reason(e),
-                    e);
+            throw BenchmarkException.setUpFailed("consumer " + consumer, e);
         }
     }
 

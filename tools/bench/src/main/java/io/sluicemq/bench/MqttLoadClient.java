@@ -109,7 +109,7 @@ final class MqttLoadClient implements LoadGeneratorClient {
                 throw new IOException("the subscription was refused");
             }
         } catch (IOException e) {
-            throw new BenchmarkException("cannot set up " + id + ": " + FirstFailureRecorder.reason(e), e);
+            throw BenchmarkException.setUpFailed(id, e);
         }
         client.start((first, packet) -> {
             int topicEnd = 2 + packet.getChar(0);
@@ -148,7 +148,7 @@ final class MqttLoadClient implements LoadGeneratorClient {
             }
             return client;
         } catch (IOException e) {
-            throw new BenchmarkException("cannot set up " + id + ": " + FirstFailureRecorder.reason(e), e);
+            throw BenchmarkException.setUpFailed(id, e);
         }
     }
 

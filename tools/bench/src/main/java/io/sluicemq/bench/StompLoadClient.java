@@ -126,7 +126,7 @@ final class StompLoadClient implements LoadGeneratorClient {
             }
             return client;
         } catch (IOException e) {
-            throw new BenchmarkException("cannot set up " + owner + ": " + FirstFailureRecorder.reason(e), e);
+            throw BenchmarkException.setUpFailed(owner, e);
         }
     }
 

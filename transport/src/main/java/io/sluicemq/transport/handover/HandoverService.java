@@ -173,11 +173,7 @@ public final class HandoverService implements Protocol, ShardNetwork.Listener {
 
     @Override
     public Match match(ByteBuf firstBytes) {
-        int length = Math.min(firstBytes.readableBytes(), HandoverFrames.HEADER.length());
-        if (!HandoverFrames.HEADER.startsWith(firstBytes.toString(firstBytes.readerIndex(), length, US_ASCII))) {
-            return Match.NO;
-        }
-        return length == HandoverFrames.HEADER.length() ? Match.YES : Match.NEED_MORE;
+        return Match.of(firstBytes, HandoverFrames.HEADER);
     }
 
     @Override

@@ -36,11 +36,7 @@ public record WebSocketProtocol(
 
     @Override
     public Match match(ByteBuf firstBytes) {
-        int length = Math.min(firstBytes.readableBytes(), METHOD.length());
-        if (!METHOD.startsWith(firstBytes.toString(firstBytes.readerIndex(), length, ISO_8859_1))) {
-            return Match.NO;
-        }
-        return length == METHOD.length() ? Match.YES : Match.NEED_MORE;
+        return Match.of(firstBytes, METHOD);
     }
 
     @Override

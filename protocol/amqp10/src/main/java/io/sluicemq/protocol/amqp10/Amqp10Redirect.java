@@ -79,11 +79,6 @@ public final class Amqp10Redirect implements Protocol {
         return handshake.open(transport);
     }
 
-    @Override
-    public byte[] protocolHeader() {
-        return new byte[0];
-    }
-
     private record UnavailableBroker(Loop homeLoop) implements Broker {
 
         @Override

@@ -37,11 +37,6 @@ public final class CoreRefusal implements Protocol {
         return new Engine(transport);
     }
 
-    @Override
-    public byte[] protocolHeader() {
-        return new byte[0];
-    }
-
     @LoopOwned
     private static final class Engine implements ProtocolEngine {
         private final TransportConnection transport;

@@ -55,10 +55,5 @@ public record MqttProvider(MqttOptions options, LongSupplier uptimeSeconds) impl
         public ProtocolEngine open(TransportConnection transport) {
             return new MqttConnection(transport, context, options, uptimeSeconds);
         }
-
-        @Override
-        public byte[] protocolHeader() {
-            return new byte[0];
-        }
     }
 }

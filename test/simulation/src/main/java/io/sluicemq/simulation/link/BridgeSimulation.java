@@ -67,7 +67,8 @@ public final class BridgeSimulation extends SimulatedBrokers {
     }
 
     private void reloadLinks(SimulatedNode node) {
-        expectSuccess(node.links.apply(layout.entries(node.index, random)));
+        var entries = layout.entries(node.index, random);
+        expectSuccess(node.links.apply(entries, entries));
     }
 
     private void start() {

@@ -5,14 +5,10 @@ import io.sluicemq.cli.http.BrokerConnectionOptions;
 import io.sluicemq.cli.http.HttpApiClient;
 import java.util.HashMap;
 import java.util.Map;
-import java.util.concurrent.Callable;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
-import picocli.CommandLine.Mixin;
-import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
-import picocli.CommandLine.Spec;
 import tools.jackson.databind.JsonNode;
 
 /** {@code sluicemq auth}: explains access decisions. */
@@ -25,7 +21,7 @@ import tools.jackson.databind.JsonNode;
         footer = {"", "  sluicemq auth can-i ann write orders"})
 public final class AuthCommand extends CommandGroup {
 
-    @Command(name = "can-i", mixinStandardHelpOptions = true,
+    @Command(name = "can-i",
             description = "Tell whether a user has a permission, and name the rule that decides.",
             footer = {
                 "",
@@ -34,10 +30,7 @@ public final class AuthCommand extends CommandGroup {
                 "  sluicemq auth can-i ann write orders",
                 "  sluicemq auth can-i sensor7 read amq.topic --key 'devices.7.#' --client-id 7"
             })
-    static final class CanI implements Callable<Integer> {
-
-        @Spec
-        private CommandSpec spec;
+    static final class CanI extends BrokerCommand {
 
         @Parameters(index = "0", paramLabel = "USER", description = "User name.")
         private String account;
@@ -53,9 +46,6 @@ public final class AuthCommand extends CommandGroup {
 
         @Option(names = "--client-id", paramLabel = "ID", description = "Value of {client-id} in patterns.")
         private String clientId = "";
-
-        @Mixin
-        private BrokerConnectionOptions broker;
 
         @Override
         public Integer call() {
