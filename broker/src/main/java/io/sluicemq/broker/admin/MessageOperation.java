@@ -262,7 +262,7 @@ public class MessageOperation {
         DeadLetterEvent death = message.deaths().getFirst();
         QueueProxy failed = session.host().table().queue(death.queue());
         // A queue without producers of its own delivers a message under its address, which an import can choose.
-        if (failed == null || session.check(QueueOperation.RETRY, death.queue()) != null
+        if (failed == null || session.authorizer().check(QueueOperation.RETRY, death.queue()) != null
                 || (!failed.spec().kind().allows(QueueOperation.PUBLISH)
                         && session.producers().checkPublishAccess(death.exchange(), death.routingKey()) != null)) {
             return false;

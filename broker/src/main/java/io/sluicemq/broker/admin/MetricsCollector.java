@@ -94,8 +94,7 @@ record MetricsCollector(Collection<VirtualHost> hosts, LoopContext[] contexts, S
 
         static LoopSample of(LoopContext context, SessionRegistry sessions, long requestedNanos) {
             Map<String, ProtocolMetrics> protocols = new TreeMap<>();
-            context.metrics().protocols().forEach((name, counts) -> protocols.put(
-                    name, new ProtocolMetrics(counts.connections(), counts.channels(), counts.consumers())));
+            context.metrics().protocols().forEach((name, counts) -> protocols.put(name, counts.snapshot()));
             Map<String, Long> slow = new LinkedHashMap<>();
             for (SlowConsumerEvent.Action action : SlowConsumerEvent.Action.values()) {
                 slow.put(

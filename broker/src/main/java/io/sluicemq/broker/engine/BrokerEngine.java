@@ -182,13 +182,13 @@ public final class BrokerEngine implements LinkBroker {
      */
     public CompletableFuture<?> serveOnly(Function<String, @Nullable String> refusal) {
         refusals.publish(refusal);
-        return CompletableFuture.allOf(Arrays.stream(contexts).map(context -> onLoop(context.loop(), () -> {
+        return BatchedLoopQuery.all(Arrays.stream(contexts).map(context -> onLoop(context.loop(), () -> {
             for (ServerSession session : List.copyOf(sessions[context.loop().index()].all())) {
                 if (refusal.apply(session.virtualHost()) instanceof String reason) {
                     session.requestClose(reason);
                 }
             }
-        })).toArray(CompletableFuture<?>[]::new));
+        })));
     }
 
     /** A live view of the virtual hosts' names. Thread-safe. */
@@ -234,9 +234,8 @@ public final class BrokerEngine implements LinkBroker {
                 () -> accessChanged().thenCompose(_ -> HostPlacement.of(host).beginDeletion()))
                 .thenCompose(_ -> removeDuplicateIds(name))
                 .thenCompose(_ -> HostPlacement.of(host).endDeletion())
-                .thenCompose(_ -> CompletableFuture.allOf(Arrays.stream(contexts)
-                        .map(context -> onLoop(context.loop(), () -> context.metrics().removeVirtualHost(name)))
-                        .toArray(CompletableFuture<?>[]::new)))
+                .thenCompose(_ -> BatchedLoopQuery.all(Arrays.stream(contexts)
+                        .map(context -> onLoop(context.loop(), () -> context.metrics().removeVirtualHost(name)))))
                 .thenCompose(_ -> onLoop(homeLoop(), () -> hosts.remove(name, host)));
     }
 
@@ -400,8 +399,8 @@ public final class BrokerEngine implements LinkBroker {
     public CompletableFuture<Void> finalCheckpoint() {
         CompletableFuture<Void> done = new CompletableFuture<>();
         contexts[0].loop().execute(() -> afterWaitingWrites(0, () -> {
-            var _ = CompletableFuture.allOf(hosts.values().stream().filter(host -> !host.freeze().isFrozen())
-                    .map(VirtualHost::stopExtensions).toArray(CompletableFuture<?>[]::new))
+            var _ = BatchedLoopQuery.all(hosts.values().stream().filter(host -> !host.freeze().isFrozen())
+                    .map(VirtualHost::stopExtensions))
                     .thenRun(() -> homeLoop().execute(() -> checkpoints.checkpointNow(() -> done.complete(null))));
         }));
         return done;
@@ -534,8 +533,7 @@ public final class BrokerEngine implements LinkBroker {
      * the others. May be called from any thread.
      */
     public CompletableFuture<Void> accessChanged() {
-        return CompletableFuture.allOf(
-                Arrays.stream(sessions).map(SessionRegistry::accessChanged).toArray(CompletableFuture<?>[]::new));
+        return BatchedLoopQuery.all(Arrays.stream(sessions).map(SessionRegistry::accessChanged));
     }
 
     /** Sums the counters of all loops. The result is not an atomic snapshot. */
@@ -547,16 +545,14 @@ public final class BrokerEngine implements LinkBroker {
     /** Applies the settings to existing and future addresses. May be called from any thread. */
     public CompletableFuture<Void> addressSettings(AddressSettings next) {
         settings.publish(settings().withAddressSettings(next));
-        return CompletableFuture.allOf(
-                List.copyOf(hosts.values()).stream().map(this::applyAddressSettings)
-                        .toArray(CompletableFuture<?>[]::new));
+        return BatchedLoopQuery.all(List.copyOf(hosts.values()).stream().map(this::applyAddressSettings));
     }
 
     private CompletableFuture<Void> applyAddressSettings(VirtualHost host) {
         List<CompletableFuture<Void>> applied =
                 Arrays.stream(contexts).map(_ -> new CompletableFuture<Void>()).toList();
         host.home().loop().execute(() -> host.addressSettings(settings().addressSettings(), applied));
-        return CompletableFuture.allOf(applied.toArray(CompletableFuture<?>[]::new));
+        return BatchedLoopQuery.all(applied.stream());
     }
 
     /**

@@ -9,6 +9,7 @@ import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Function;
 import java.util.function.Supplier;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /** Queries loop-owned state from any thread, one batch per iteration so that message traffic is not delayed. */
@@ -76,11 +77,16 @@ public final class BatchedLoopQuery {
     }
 
     public static <T> CompletableFuture<List<T>> concat(Collection<CompletableFuture<List<T>>> parts) {
-        return CompletableFuture.allOf(parts.toArray(CompletableFuture<?>[]::new)).thenApply(all -> {
+        return all(parts.stream()).thenApply(_ -> {
             List<T> sum = new ArrayList<>();
             parts.forEach(part -> sum.addAll(part.resultNow()));
             return sum;
         });
+    }
+
+    /** Starts all parts, and completes when each of them has completed. */
+    public static CompletableFuture<Void> all(Stream<? extends CompletableFuture<?>> parts) {
+        return CompletableFuture.allOf(parts.toArray(CompletableFuture<?>[]::new));
     }
 
     private record BatchTask<S, T>(Loop loop, Iterator<S> items, int batchSize, Function<S, @Nullable T> query,

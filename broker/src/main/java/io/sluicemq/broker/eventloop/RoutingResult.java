@@ -75,7 +75,7 @@ public record RoutingResult(QueueProxy[] targets, long[] journaledIds, boolean i
         boolean selective = !filters.isEmpty() || anycast != null || arrivals != null;
         for (QueueProxy target : targets) {
             selective |= target.queue().options().isSelective();
-            persistsAll |= target.queue().persistsAll();
+            persistsAll |= target.queue().store().persistsAll();
             journaled += target.queue().isJournaled() ? 1 : 0;
         }
         long[] ids = new long[journaled];

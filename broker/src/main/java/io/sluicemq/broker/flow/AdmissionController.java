@@ -82,14 +82,6 @@ public final class AdmissionController {
         return loop;
     }
 
-    LoopCounters counters() {
-        return counters;
-    }
-
-    LoopMemoryTracker memory() {
-        return memory;
-    }
-
     Set<BlockedRequest> awaitingAlarm() {
         return awaitingAlarm;
     }
@@ -139,7 +131,24 @@ public final class AdmissionController {
         return blockedBytes;
     }
 
-    void addBlockedBytes(long deltaBytes) {
+    /** Charges the memory of a request that blocks, and counts it as parked. */
+    void park(AdmissionRequest request) {
+        long bytes = request.memoryBytes();
+        memory.charge(bytes);
+        addBlockedBytes(bytes);
+        counters.add(Counter.PARKED_MESSAGES, request.publishes());
+        counters.add(Counter.PARKED_BYTES, request.sizeBytes());
+    }
+
+    void unpark(AdmissionRequest request) {
+        long bytes = request.memoryBytes();
+        memory.release(bytes);
+        addBlockedBytes(-bytes);
+        counters.add(Counter.PARKED_MESSAGES, -request.publishes());
+        counters.add(Counter.PARKED_BYTES, -request.sizeBytes());
+    }
+
+    private void addBlockedBytes(long deltaBytes) {
         blockedBytes += deltaBytes;
         if (input != null) {
             input.adjust(deltaBytes);

@@ -3,7 +3,6 @@ package io.sluicemq.broker.flow;
 import static java.util.Objects.requireNonNull;
 
 import io.sluicemq.api.BrokerError;
-import io.sluicemq.api.admin.Counter;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.producer.BlockedReason;
 import io.sluicemq.api.producer.Producer;
@@ -137,11 +136,7 @@ public final class BlockedRequest implements CapacityRequest.Requester {
         account = full;
         alarm = blockingAlarm;
         BlockedReason reason = blockingAlarm == null ? account().blockedReason() : blockingAlarm;
-        long bytes = request.memoryBytes();
-        admission.memory().charge(bytes);
-        admission.addBlockedBytes(bytes);
-        admission.counters().add(Counter.PARKED_MESSAGES, request.publishes());
-        admission.counters().add(Counter.PARKED_BYTES, request.sizeBytes());
+        admission.park(request);
         request.onBlocked(full);
         request.onBlockedReasonChanged(reason);
         if (request.producer() != null) {
@@ -162,11 +157,7 @@ public final class BlockedRequest implements CapacityRequest.Requester {
         stopTimers();
         leaveGate();
         admission.awaitingAlarm().remove(this);
-        long bytes = request.memoryBytes();
-        admission.memory().release(bytes);
-        admission.addBlockedBytes(-bytes);
-        admission.counters().add(Counter.PARKED_MESSAGES, -request.publishes());
-        admission.counters().add(Counter.PARKED_BYTES, -request.sizeBytes());
+        admission.unpark(request);
         if (request.producer() != null) {
             request.producer().onUnparked(Math.toIntExact(request.sizeBytes()));
         }

@@ -7,7 +7,6 @@ import io.sluicemq.base.LogRateLimiter;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.base.resource.Resource;
 import io.sluicemq.broker.eventloop.LoopContext;
-import io.sluicemq.broker.eventloop.LoopQueues;
 import io.sluicemq.broker.eventloop.PublishObserver;
 import io.sluicemq.broker.flow.AdmissionController;
 import io.sluicemq.broker.flow.MulticastAccounts;
@@ -58,10 +57,6 @@ public final class LoopQueueHost implements QueueHost {
         this.deadLetters =
                 new DeadLetterPublisher(host, context.tasks(), context.storage(), context.queues(), context.memory(),
                         context.metrics(), host::addRouteWatchers, host.deadLetterQueues()::createOnDemand);
-    }
-
-    LoopQueues queues() {
-        return context.queues();
     }
 
     void findObserver() {

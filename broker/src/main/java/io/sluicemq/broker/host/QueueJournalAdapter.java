@@ -63,7 +63,7 @@ final class QueueJournalAdapter implements QueueJournal {
             LoopCounters counters, LoopQueueHost queueHost) {
         this.queue = queue;
         this.tasks = tasks;
-        this.queues = queueHost.queues();
+        this.queues = queueHost.context().queues();
         this.storage = storage;
         this.memory = memory;
         this.counters = counters;

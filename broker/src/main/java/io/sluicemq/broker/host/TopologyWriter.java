@@ -565,11 +565,6 @@ public final class TopologyWriter {
         throw new IllegalStateException("routing table did not add the new " + added + ": " + outcome);
     }
 
-    /** Returns a user's share of the topology memory. */
-    public Share shareOfUser(String user) {
-        return budget.shareOfUser(user);
-    }
-
     TopologyRecord declared(QueueProxy proxy) {
         return TopologyRecord.QueueDeclared.of(host.name(), proxy.queue().id(), proxy.spec(), proxy.declaredBy(),
                 proxy.ownership());

@@ -16,6 +16,7 @@ import io.sluicemq.base.SnapshotRef;
 import io.sluicemq.base.resource.Holder;
 import io.sluicemq.base.resource.Resource;
 import io.sluicemq.base.resource.Share;
+import io.sluicemq.broker.eventloop.BatchedLoopQuery;
 import io.sluicemq.broker.eventloop.CrossLoopCallback;
 import io.sluicemq.broker.eventloop.LoopContext;
 import io.sluicemq.broker.eventloop.LoopStorage;
@@ -353,8 +354,7 @@ public final class VirtualHost implements RoutingView {
 
     /** Completes when every extension has {@linkplain HostExtension#stop stopped}. May be called from any thread. */
     public CompletableFuture<Void> stopExtensions() {
-        return CompletableFuture
-                .allOf(extensions.stream().map(HostExtension::stop).toArray(CompletableFuture<?>[]::new));
+        return BatchedLoopQuery.all(extensions.stream().map(HostExtension::stop));
     }
 
     /** May be called from any loop. */

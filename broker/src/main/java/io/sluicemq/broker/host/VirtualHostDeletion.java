@@ -46,8 +46,7 @@ public final class VirtualHostDeletion {
         return forEach(() -> host.table().queues(), proxy -> proxy.run(home, proxy.queue()::remove))
                 .thenCompose(_ -> host.xa().clear())
                 .thenCompose(_ -> awaitDurable())
-                .thenCompose(_ -> CompletableFuture.allOf(
-                        host.extensions().stream().map(HostExtension::delete).toArray(CompletableFuture<?>[]::new)))
+                .thenCompose(_ -> BatchedLoopQuery.all(host.extensions().stream().map(HostExtension::delete)))
                 .thenCompose(_ -> awaitDurable())
                 .thenCompose(_ -> forEach(this::bindings, each -> topology.publishRemoval(host.table().unbind(each))))
                 .thenCompose(_ -> forEach(() -> host.table().exchanges(),
@@ -78,9 +77,7 @@ public final class VirtualHostDeletion {
 
     /** Follows the tasks that the home loop has sent to each loop, and their responses. */
     private CompletableFuture<Void> awaitDurable() {
-        return CompletableFuture.allOf(
-                host.storage().stream().map(storage -> awaitDurable(home, storage))
-                        .toArray(CompletableFuture<?>[]::new));
+        return BatchedLoopQuery.all(host.storage().stream().map(storage -> awaitDurable(home, storage)));
     }
 
     /** Completes on {@code home} when the records that the other loop has appended are durable. */

@@ -504,11 +504,6 @@ public final class Queue implements MessageContainer {
         parts.enqueueHandler().enqueuePromised(messages, reserved);
     }
 
-    /** See {@link QueueStore#persistsAll}. */
-    public boolean persistsAll() {
-        return parts.store().persistsAll();
-    }
-
     /** See {@link QueueStore#shrink}. */
     @Override
     public void shrink(long maxBytes) {

@@ -6,8 +6,6 @@ import io.sluicemq.api.admin.BrokerEvent.Field;
 import io.sluicemq.api.admin.BrokerEvent.Kind;
 import io.sluicemq.api.admin.Counter;
 import io.sluicemq.api.consumer.ConsumerHandle;
-import io.sluicemq.api.consumer.ConsumerSpec;
-import io.sluicemq.api.consumer.ConsumerTarget;
 import io.sluicemq.api.message.ConnectionIdentity;
 import io.sluicemq.api.message.MessageFilter;
 import io.sluicemq.api.topology.RoutingType;
@@ -19,7 +17,6 @@ import io.sluicemq.broker.queue.dispatch.Dispatcher;
 import io.sluicemq.broker.queue.entry.MessageObserver;
 import io.sluicemq.broker.queue.entry.PrefetchWindow;
 import io.sluicemq.broker.queue.entry.QueueConsumer;
-import io.sluicemq.broker.queue.pending.QueueStore;
 import io.sluicemq.broker.settings.AddressLimits;
 import java.util.List;
 import java.util.Map;
@@ -45,11 +42,6 @@ public final class QueueConsumerOperations {
     /** Sets {@code default-consumer-window-size} for later consumers. */
     void setWindowBytes(long bytes) {
         windowBytes = bytes;
-    }
-
-    /** See {@link QueueStore#checkConsumer}. */
-    public @Nullable BrokerError check(ConsumerSpec spec, ConsumerTarget target) {
-        return queue.store().checkConsumer(spec, target);
     }
 
     /** Adds a consumer; returns the error, or null on success. */

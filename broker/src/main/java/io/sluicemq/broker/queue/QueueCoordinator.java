@@ -64,13 +64,10 @@ public final class QueueCoordinator extends QueueState {
     private final Dispatcher dispatcher = new Dispatcher(this, pager);
     private final ExpiryScheduler expiry = new ExpiryScheduler(this, pager.remover(), dispatcher::isSuspended);
     private final AckHandler acks = new AckHandler(this, pager, expiry, dispatcher);
-    private final RedeliveryScheduler redeliveries = acks.redeliveries();
     private final QueueExpiryTimer expiryTimer = new QueueExpiryTimer(this);
     private final ConsumerTimeoutMonitor consumerTimeouts = new ConsumerTimeoutMonitor(this);
     private final QueueConsumerOperations consumerOperations = new QueueConsumerOperations(this);
     private final SlowConsumerDetector slowConsumers;
-    private final ScheduledDeliveryHandler scheduled;
-    private final OverflowPolicyHandler overflow;
     private final EnqueueHandler enqueueHandler;
     /** Null unless this is a last-value queue. */
     private final @Nullable LastValueIndex lastValues;
@@ -95,8 +92,6 @@ public final class QueueCoordinator extends QueueState {
         QueueStorage storage = host.storageOf(kind());
         this.lastValues = options().lastValueKey() == null ? null : storage.newLastValueIndex(this);
         this.enqueueHandler = new EnqueueHandler(this, pager, expiry, dispatcher, slowConsumers, lastValues);
-        this.scheduled = enqueueHandler.scheduled();
-        this.overflow = enqueueHandler.overflow();
         account().gate().setDeadlockBreaker(deadLetters()::releaseDeadLetterCapacity);
         this.store = storage.newStore(this);
         host.addObservers(this);
@@ -138,7 +133,7 @@ public final class QueueCoordinator extends QueueState {
     }
 
     RedeliveryScheduler redeliveries() {
-        return redeliveries;
+        return acks.redeliveries();
     }
 
     QueueExpiryTimer expiryTimer() {
@@ -158,11 +153,11 @@ public final class QueueCoordinator extends QueueState {
     }
 
     ScheduledDeliveryHandler scheduled() {
-        return scheduled;
+        return enqueueHandler.scheduled();
     }
 
     public OverflowPolicyHandler overflow() {
-        return overflow;
+        return enqueueHandler.overflow();
     }
 
     public EnqueueHandler enqueueHandler() {
@@ -202,7 +197,7 @@ public final class QueueCoordinator extends QueueState {
     void setOptions(QueueOptions effective) {
         optionsRef().publish(effective);
         expiry.configure(effective);
-        redeliveries.reschedule();
+        redeliveries().reschedule();
     }
 
     @Override
@@ -245,7 +240,7 @@ public final class QueueCoordinator extends QueueState {
 
     @Override
     public void evict(int level, long sequence) {
-        overflow.evict(level, sequence);
+        overflow().evict(level, sequence);
     }
 
     @Override
@@ -307,7 +302,7 @@ public final class QueueCoordinator extends QueueState {
 
     @Override
     public void reschedule(QueueEntry entry) {
-        scheduled.putBack(entry);
+        scheduled().putBack(entry);
     }
 
     @Override
@@ -319,7 +314,7 @@ public final class QueueCoordinator extends QueueState {
             return;
         }
         dispatcher.onReadCompleted();
-        overflow.dropOverflow();
+        overflow().dropOverflow();
         expiry.trackPaged();
     }
 
@@ -354,13 +349,13 @@ public final class QueueCoordinator extends QueueState {
         }
         consumerOperations.updateDispatchPause();
         dispatcher.dispatch();
-        overflow.dropOverflow();
+        overflow().dropOverflow();
         pager.trim();
     }
 
     @Override
     public void onDemandChanged() {
-        overflow.onLengthChanged();
+        overflow().onLengthChanged();
         if (lastValues != null) {
             lastValues.onLengthChanged();
         }
@@ -374,7 +369,7 @@ public final class QueueCoordinator extends QueueState {
 
     /** Empties the queue at once. The messages release their memory and records in slices. */
     long purge(boolean deleted) {
-        long count = scheduled.discard(deleted);
+        long count = scheduled().discard(deleted);
         services().counters().add(Counter.DELAYED_MESSAGES, -count);
         long bytes = pager.pagedBytes();
         int paged = pager.discard(deleted);
@@ -415,7 +410,7 @@ public final class QueueCoordinator extends QueueState {
         if (isRemoved()) {
             return;
         }
-        redeliveries.requeueAll();
+        redeliveries().requeueAll();
         throttle().release();
         slowConsumers.stop(SlowConsumerEvent.EndReason.REMOVED);
         if (traffic != null) {

@@ -48,7 +48,7 @@ import org.jspecify.annotations.Nullable;
  * argument can only require more permissions.
  */
 @LoopOwned
-public final class Authorizer implements ReadPermissions {
+public final class Authorizer {
 
     private static final String DEFAULT_EXCHANGE = "";
     private static final String TOPIC_EXCHANGE = "amq.topic";
@@ -92,8 +92,7 @@ public final class Authorizer implements ReadPermissions {
     // ---- operations on a queue
 
     /** Returns why the user cannot perform the operation: it is not allowed, or the queue lacks it. */
-    @Nullable
-    BrokerError check(QueueOperation operation, String queue) {
+    public @Nullable BrokerError check(QueueOperation operation, String queue) {
         if (authorize(operation, queue) instanceof BrokerError refusal) {
             return refusal;
         }
@@ -310,19 +309,23 @@ public final class Authorizer implements ReadPermissions {
         };
     }
 
-    @Override
+    /** Returns whether the user may read messages that have left a queue, which need not exist any more. */
     public boolean mayReadPast(String name) {
         return allows(QueueOperation.TRACE, name);
     }
 
-    @Override
+    /**
+     * Returns whether the user could have received a message that reached no queue.
+     *
+     * @param shortened whether the end of the key is unknown, so that an exchange needs the permission for all keys
+     */
     public boolean mayReadUnrouted(String exchange, String key, boolean shortened) {
         return exchange.equals(DEFAULT_EXCHANGE)
                 ? permissions().allows(Permission.READ, key)
                 : mayReadFrom(exchange, shortened ? null : key);
     }
 
-    @Override
+    /** Like {@link #mayReadPast}, but logs and returns the refusal; null if there is none. */
     public @Nullable BrokerError checkReadPast(String queue) {
         return mayReadPast(queue) ? null : deny(Permission.READ, Kind.QUEUE, queue);
     }

@@ -324,11 +324,6 @@ public final class ServerSession implements BrokerSession, QueueOwner, UnsentMes
         return closed ? null : authorizer.authorize(QueueOperation.CONSUME, queue);
     }
 
-    /** Returns why the user cannot perform an operation on a queue, or null. */
-    public @Nullable BrokerError check(QueueOperation operation, String queue) {
-        return authorizer.check(operation, queue);
-    }
-
     // ---- extensions
 
     @Override

@@ -81,7 +81,7 @@ public final class SessionConsumers implements ConsumerOperations {
         QueueProxy proxy = session.topology().accessibleQueue(consumerSpec.queue(), callback);
 
         if (proxy == null
-                || rejectIf(proxy.queue().consumers().check(consumerSpec, target),
+                || rejectIf(proxy.queue().store().checkConsumer(consumerSpec, target),
                         callback)) {
             return;
         }
@@ -212,10 +212,6 @@ public final class SessionConsumers implements ConsumerOperations {
         return host.table().queue(name) instanceof QueueProxy queue && queue.ownership().is(Ownership.Kind.SUBSCRIPTION)
                 ? queue
                 : session.topology().accessibleQueue(name, callback);
-    }
-
-    public ReadPermissions readPermissions() {
-        return authorizer;
     }
 
     /** Creates the consumer that owns the messages which an admin operation takes. It is never subscribed. */

@@ -301,9 +301,8 @@ public final class XaBranchRegistry implements MemoryHolderTracker.Source {
             deleted = true;
             return List.copyOf(branches.keySet());
         })
-                .thenCompose(all -> CompletableFuture.allOf(all.stream()
+                .thenCompose(all -> BatchedLoopQuery.all(all.stream()
                         .map(xid -> resolve(xid, XaBranchView.Action.ROLLBACK)
-                                .thenCompose(_ -> resolve(xid, XaBranchView.Action.FORGET)))
-                        .toArray(CompletableFuture<?>[]::new)));
+                                .thenCompose(_ -> resolve(xid, XaBranchView.Action.FORGET)))));
     }
 }

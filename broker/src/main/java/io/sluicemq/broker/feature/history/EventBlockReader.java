@@ -7,7 +7,7 @@ import io.sluicemq.api.message.ChunkedBody;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.message.MessageFormat;
 import io.sluicemq.base.LoopOwned;
-import io.sluicemq.broker.session.ReadPermissions;
+import io.sluicemq.broker.session.Authorizer;
 import java.util.Arrays;
 import java.util.List;
 import java.util.function.Function;
@@ -182,7 +182,7 @@ final class EventBlockReader {
     }
 
     /** Returns whether a user may see some part of a send's route. */
-    boolean isVisible(ReadPermissions access) {
+    boolean isVisible(Authorizer access) {
         for (int field = FIRST_TARGET; field < fieldCount(); field++) {
             if (access.mayReadPast(text(field))) {
                 return true;
@@ -197,7 +197,7 @@ final class EventBlockReader {
     }
 
     /** Returns the part of a send's route that a user may see, or null if there is none. */
-    MessageTrace.@Nullable Route route(ReadPermissions access) {
+    MessageTrace.@Nullable Route route(Authorizer access) {
         List<String> queues =
                 IntStream.range(FIRST_TARGET, fieldCount()).mapToObj(this::text).filter(access::mayReadPast).toList();
         return isVisible(access) ? new MessageTrace.Route(text(EXCHANGE), text(ROUTING_KEY), queues) : null;

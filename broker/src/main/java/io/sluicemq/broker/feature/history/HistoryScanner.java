@@ -18,7 +18,7 @@ import io.sluicemq.broker.eventloop.QueueProxy;
 import io.sluicemq.broker.queue.MessageScan;
 import io.sluicemq.broker.queue.MessageScan.Match;
 import io.sluicemq.broker.queue.MessageScan.Slice;
-import io.sluicemq.broker.session.ReadPermissions;
+import io.sluicemq.broker.session.Authorizer;
 import io.sluicemq.broker.session.ServerSession;
 import java.util.ArrayList;
 import java.util.Collection;
@@ -56,7 +56,7 @@ final class HistoryScanner {
      */
     private record Section(String after, String lastBlock, int blocks, long summary) {}
 
-    private final ReadPermissions access;
+    private final Authorizer access;
     private final List<MessageHistory> histories;
     private final @Nullable MessageFilter filter;
 
@@ -78,7 +78,7 @@ final class HistoryScanner {
         this.action = action;
         this.session = action.session();
         this.memoryBytes = memoryBytes;
-        this.access = session.consumers().readPermissions();
+        this.access = session.authorizer();
         this.histories = session.host().extension(HistoryStreams.class).catalog().all();
         this.filter =
                 MessageCursor.parse(session, query.selector(), BrokerError.Kind.VIRTUAL_HOST, session.virtualHost());
@@ -93,7 +93,7 @@ final class HistoryScanner {
         action.onEnd(() -> share().acquire(-chargedBytes));
     }
 
-    ReadPermissions access() {
+    Authorizer access() {
         return access;
     }
 

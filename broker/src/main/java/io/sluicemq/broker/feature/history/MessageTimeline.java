@@ -5,7 +5,7 @@ import io.sluicemq.api.admin.MessageTrace;
 import io.sluicemq.api.admin.MessageTrace.Event;
 import io.sluicemq.api.admin.MessageTrace.Route;
 import io.sluicemq.base.LoopOwned;
-import io.sluicemq.broker.session.ReadPermissions;
+import io.sluicemq.broker.session.Authorizer;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.HashMap;
@@ -57,7 +57,7 @@ final class MessageTimeline {
         }
     }
 
-    private final ReadPermissions access;
+    private final Authorizer access;
     private final List<Step> steps = new ArrayList<>();
     private final Map<String, Copies> queues = new LinkedHashMap<>();
     private String messageId = "";
@@ -67,7 +67,7 @@ final class MessageTimeline {
     private boolean shortened;
     private long stepBytes;
 
-    MessageTimeline(ReadPermissions access) {
+    MessageTimeline(Authorizer access) {
         this.access = access;
     }
 

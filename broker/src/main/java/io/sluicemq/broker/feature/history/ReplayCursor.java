@@ -38,7 +38,7 @@ final class ReplayCursor {
     ReplayCursor(AdminActions.AdminAction<?> action, String queue, HistoryQuery query) {
         this.queue = queue;
         this.query = query;
-        this.selection = new ReplaySelection(queue, query, action.session().consumers().readPermissions());
+        this.selection = new ReplaySelection(queue, query, action.session().authorizer());
         this.scanner = new HistoryScanner(action, query, () -> named.memoryBytes() + selection.memoryBytes());
         this.remaining = scanner.histories().iterator();
     }

@@ -5,7 +5,7 @@ import io.sluicemq.api.admin.MessageTrace;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.message.RemovalReason;
 import io.sluicemq.base.LoopOwned;
-import io.sluicemq.broker.session.ReadPermissions;
+import io.sluicemq.broker.session.Authorizer;
 import java.util.Set;
 
 /** Finds the messages of one queue that a replay selects, by following the queue's events in one history. */
@@ -13,7 +13,7 @@ import java.util.Set;
 final class ReplaySelection {
     private final String queue;
     private final HistoryQuery query;
-    private final ReadPermissions access;
+    private final Authorizer access;
     private final MessageNumberSet selected = new MessageNumberSet();
 
     // A purge and a restart do not name their messages, so their reasons need the state of the queue.
@@ -24,7 +24,7 @@ final class ReplaySelection {
     private long cleared;
     private long clearedAndKnown;
 
-    ReplaySelection(String queue, HistoryQuery query, ReadPermissions access) {
+    ReplaySelection(String queue, HistoryQuery query, Authorizer access) {
         this.queue = queue;
         this.query = query;
         this.access = access;

@@ -1,9 +1,11 @@
 package io.sluicemq.broker.feature.link;
 
+import io.sluicemq.api.link.LinkInterest;
 import io.sluicemq.api.link.LinkOperations;
 import io.sluicemq.api.link.LinkQueueSpec;
 import io.sluicemq.api.session.BrokerSession;
 import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
+import io.sluicemq.broker.eventloop.CrossLoopCallback;
 import io.sluicemq.broker.eventloop.QueueProxy;
 import io.sluicemq.broker.eventloop.RoutingResult;
 import io.sluicemq.broker.feature.link.queue.LinkQueueFilter;
@@ -18,7 +20,10 @@ import io.sluicemq.broker.recovery.CheckpointChunkType;
 import io.sluicemq.broker.recovery.JournalReplayer;
 import io.sluicemq.broker.routing.RouteFilter;
 import io.sluicemq.broker.session.ServerSession;
+import java.util.HashMap;
 import java.util.List;
+import java.util.Map;
+import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
@@ -27,13 +32,13 @@ import org.jspecify.annotations.Nullable;
 public final class HostLinks implements HostExtension {
     private final VirtualHost host;
     private final TransferMarkRegistry marks;
-    private final LinkQueueRegistry queues;
+    /** The queues for the topics and replies of links. Owned by the host's home loop. */
+    private final Map<String, LinkQueue> queues = new HashMap<>();
     private final ReplyRoutes replyRoutes;
 
     public HostLinks(VirtualHost host) {
         this.host = host;
         this.marks = new TransferMarkRegistry(host);
-        this.queues = new LinkQueueRegistry(host);
         this.replyRoutes = new ReplyRoutes(host);
     }
 
@@ -50,10 +55,40 @@ public final class HostLinks implements HostExtension {
         return replyRoutes;
     }
 
-    /** See {@link io.sluicemq.api.link.LinkBroker#retireLinkQueues}. Call on the host's home loop. */
-    public void retire(Predicate<QueueSpec> obsolete) {
-        queues.retire(obsolete);
+    // ---- link queues; call on the host's home loop
+
+    void updateQueue(ServerSession session, LinkQueueSpec spec, @Nullable List<LinkInterest> interests,
+            CrossLoopCallback<@Nullable Void> done) {
+        queues.computeIfAbsent(spec.queue(), name -> new LinkQueue(host, name)).update(session, spec, interests,
+                done);
     }
+
+    void reauthorize(String name) {
+        LinkQueue queue = queues.get(name);
+        if (queue != null) {
+            queue.requestSync();
+        }
+    }
+
+    void detach(ServerSession session, String name) {
+        LinkQueue queue = queues.get(name);
+        if (queue != null && queue.detach(session)) {
+            queues.remove(name);
+        }
+    }
+
+    /** See {@link io.sluicemq.api.link.LinkBroker#retireLinkQueues}. */
+    public void retire(Predicate<QueueSpec> obsolete) {
+        for (QueueProxy proxy : host.table().queues()) {
+            QueueSpec spec = proxy.queue().spec();
+            if (LinkQueueSpec.linkOf(spec) != null && !spec.exclusive() && obsolete.test(spec)) {
+                Objects.requireNonNullElseGet(queues.remove(spec.name()), () -> new LinkQueue(host, spec.name()))
+                        .retire(proxy);
+            }
+        }
+    }
+
+    // ---- extension
 
     @Override
     public @Nullable RouteFilter filterOf(QueueSpec queue) {
@@ -84,7 +119,7 @@ public final class HostLinks implements HostExtension {
 
     @Override
     public @Nullable SessionPart attach(Class<?> type, BrokerSession session) {
-        return type == LinkOperations.class ? new SessionLinkOperations((ServerSession) session, queues) : null;
+        return type == LinkOperations.class ? new SessionLinkOperations((ServerSession) session, this) : null;
     }
 
     @Override

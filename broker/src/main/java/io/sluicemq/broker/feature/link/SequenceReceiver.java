@@ -52,7 +52,7 @@ import org.jspecify.annotations.Nullable;
  * capacity first, because its ordinary check follows the append, which has already raised the mark.
  */
 @LoopOwned
-final class SequenceReceiver implements InboundSequence, TransferMarkRegistry.Receiver, SessionLinkOperations.Resource {
+final class SequenceReceiver implements InboundSequence, SessionLinkOperations.Resource {
 
     private final SessionLinkOperations links;
     private final ServerSession session;
@@ -131,8 +131,7 @@ final class SequenceReceiver implements InboundSequence, TransferMarkRegistry.Re
                 () -> HostLinks.of(host).marks().open(sequence, session.user(), revoked, this, response));
     }
 
-    @Override
-    public Loop loop() {
+    Loop loop() {
         return loop;
     }
 
@@ -236,8 +235,8 @@ final class SequenceReceiver implements InboundSequence, TransferMarkRegistry.Re
         }
     }
 
-    @Override
-    public void handOver(Runnable then) {
+    /** Stops storing messages, and runs {@code then} once the stored ones are durable. Called on its own loop. */
+    void handOver(Runnable then) {
         boolean notify = !closed && mark != null;
         stop("a newer connection of the link took over the transfer sequence", then);
         if (notify) {

@@ -54,14 +54,14 @@ final class SessionLinkOperations implements LinkOperations, HostExtension.Sessi
 
     private int pruneAt;
 
-    private final LinkQueueRegistry registry;
+    private final HostLinks links;
 
     /** The link queues that this session has declared. Their bindings are authorized instead of their consumer. */
     private final Set<String> ownQueues = new LinkedHashSet<>();
 
-    SessionLinkOperations(ServerSession session, LinkQueueRegistry registry) {
+    SessionLinkOperations(ServerSession session, HostLinks links) {
         this.session = session;
-        this.registry = registry;
+        this.links = links;
     }
 
     ServerSession session() {
@@ -116,7 +116,7 @@ final class SessionLinkOperations implements LinkOperations, HostExtension.Sessi
         } else if (queue.queue().isLockedFor(session) || isPrivate(queue)) {
             callback.onFailure(new BrokerError.Locked(spec.queue(), session.virtualHost()));
         } else if (!ownQueues.contains(spec.queue())
-                && session.check(QueueOperation.TRANSFER, spec.queue()) instanceof BrokerError refusal) {
+                && session.authorizer().check(QueueOperation.TRANSFER, spec.queue()) instanceof BrokerError refusal) {
             callback.onFailure(refusal);
         } else if (checkName(spec.link() + spec.peerNode(), callback)) {
             LinkConsumerProxy proxy = new LinkConsumerProxy(this, queue, spec, target);
@@ -167,7 +167,7 @@ final class SessionLinkOperations implements LinkOperations, HostExtension.Sessi
             Callback<@Nullable Void> callback) {
         ownQueues.add(spec.queue());
         CrossLoopCallback<@Nullable Void> response = new CrossLoopCallback<>(session.loop(), callback);
-        session.host().change(session.loop(), topology -> registry.update(session, spec, interests, response));
+        session.host().change(session.loop(), topology -> links.updateQueue(session, spec, interests, response));
     }
 
     @Override
@@ -202,12 +202,12 @@ final class SessionLinkOperations implements LinkOperations, HostExtension.Sessi
     @Override
     public void accessChanged() {
         List.copyOf(resources).forEach(Resource::accessChanged);
-        ownQueues.forEach(name -> session.host().change(session.loop(), topology -> registry.reauthorize(name)));
+        ownQueues.forEach(name -> session.host().change(session.loop(), topology -> links.reauthorize(name)));
     }
 
     @Override
     public void close() {
         List.copyOf(resources).forEach(Resource::close);
-        ownQueues.forEach(name -> session.host().change(session.loop(), topology -> registry.detach(session, name)));
+        ownQueues.forEach(name -> session.host().change(session.loop(), topology -> links.detach(session, name)));
     }
 }

@@ -3,9 +3,9 @@ package io.sluicemq.broker.feature.link;
 import static java.util.Objects.requireNonNull;
 
 import io.sluicemq.api.BrokerError;
-import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.base.SnapshotRef;
+import io.sluicemq.base.resource.Resource;
 import io.sluicemq.broker.eventloop.CrossLoopCallback;
 import io.sluicemq.broker.eventloop.LoopStorage;
 import io.sluicemq.broker.host.VirtualHost;
@@ -28,19 +28,12 @@ public final class TransferMarkRegistry {
 
     private static final int OVERHEAD_BYTES = 256;
 
-    /** The one link that may write to a sequence. */
-    interface Receiver {
-        Loop loop();
-
-        /** Stops storing messages, and runs {@code then} once the stored ones are durable. Called on its own loop. */
-        void handOver(Runnable then);
-    }
-
     private static final class SequenceState {
         /** Raised by the receiver's loop directly after each append, so a checkpoint's barrier covers it. */
         private final SnapshotRef<LinkRecord.Mark> mark;
 
-        private @Nullable Receiver receiver;
+        /** The one link that may write to the sequence. */
+        private @Nullable SequenceReceiver receiver;
 
         SequenceState(LinkRecord.Mark mark) {
             this.mark = new SnapshotRef<>(mark);
@@ -59,7 +52,7 @@ public final class TransferMarkRegistry {
     void add(LinkRecord.Mark mark) {
         sequences.put(mark.sequence(), new SequenceState(mark));
         // A full topology budget must not keep in-doubt messages from being resolved.
-        host.topology().shareOfUser(mark.user()).acquire(sizeBytes(mark.sequence()));
+        host.share(Resource.TOPOLOGY_MEMORY).user(mark.user()).acquire(sizeBytes(mark.sequence()));
         bytesByUser.merge(mark.user(), sizeBytes(mark.sequence()), Long::sum);
     }
 
@@ -76,7 +69,7 @@ public final class TransferMarkRegistry {
             String name,
             String user,
             Predicate<String> revoked,
-            Receiver receiver,
+            SequenceReceiver receiver,
             CrossLoopCallback<SnapshotRef<LinkRecord.Mark>> response) {
         LoopStorage storage = host.home().storage();
         LoopMetrics metrics = host.home().metrics();
@@ -115,7 +108,7 @@ public final class TransferMarkRegistry {
                     new BrokerError.AccessRefused(user, BrokerError.Kind.QUEUE, name, host.name(), reason));
             return;
         }
-        Receiver previous = sequence.receiver;
+        SequenceReceiver previous = sequence.receiver;
         sequence.receiver = receiver;
         Runnable respond = () -> {
             setOwner(sequence, user);
@@ -136,7 +129,7 @@ public final class TransferMarkRegistry {
         if (!old.user().equals(user) && !host.isDeleted()) {
             releaseQuota(old);
             bytesByUser.merge(user, sizeBytes(old.sequence()), Long::sum);
-            host.topology().shareOfUser(user).acquire(sizeBytes(old.sequence()));
+            host.share(Resource.TOPOLOGY_MEMORY).user(user).acquire(sizeBytes(old.sequence()));
             var owned = new LinkRecord.Mark(old.sequenceId(), old.highWaterMark(), old.host(), old.sequence(), user);
             sequence.mark.publish(owned);
             append(owned);
@@ -146,11 +139,11 @@ public final class TransferMarkRegistry {
     private void releaseQuota(LinkRecord.Mark mark) {
         bytesByUser.merge(mark.user(), -sizeBytes(mark.sequence()), Long::sum);
         bytesByUser.remove(mark.user(), 0L);
-        host.topology().shareOfUser(mark.user()).release(sizeBytes(mark.sequence()));
+        host.share(Resource.TOPOLOGY_MEMORY).user(mark.user()).release(sizeBytes(mark.sequence()));
     }
 
     /** Removes a receiver that has no writes in flight. Has no effect if it was replaced. */
-    void close(String name, @Nullable Receiver receiver, boolean forget) {
+    void close(String name, @Nullable SequenceReceiver receiver, boolean forget) {
         SequenceState sequence = sequences.get(name);
         if (sequence == null || sequence.receiver != receiver) {
             return;

@@ -4,12 +4,11 @@ import io.sluicemq.api.message.ChunkedBody;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.session.RetainedMessages.Batch;
 import io.sluicemq.base.LoopOwned;
+import io.sluicemq.broker.queue.QueueCoordinator;
 import io.sluicemq.broker.queue.context.QueueJournal;
 import io.sluicemq.broker.queue.enqueue.LastValueIndex;
 import io.sluicemq.broker.queue.entry.QueueEntry;
 import io.sluicemq.broker.queue.index.PagedIndex;
-import io.sluicemq.broker.queue.paging.QueuePager;
-import io.sluicemq.broker.queue.pending.QueueState;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.Comparator;
@@ -30,16 +29,14 @@ final class RetainedSearch implements QueueJournal.MessageReadCallback {
 
     private record Paged(String topic, long sequence, long position) {}
 
-    private final QueueState queue;
-    private final QueuePager pager;
+    private final QueueCoordinator queue;
     private final Consumer<Batch> callback;
     private final List<Message> messages = new ArrayList<>();
     private final List<Paged> paged = new ArrayList<>();
     private @Nullable String next;
 
-    RetainedSearch(QueueState queue, QueuePager pager, Consumer<Batch> callback) {
+    RetainedSearch(QueueCoordinator queue, Consumer<Batch> callback) {
         this.queue = queue;
-        this.pager = pager;
         this.callback = callback;
     }
 
@@ -108,7 +105,7 @@ final class RetainedSearch implements QueueJournal.MessageReadCallback {
                 messages.removeLast().releaseBody();
             }
             if (failure != null && queue.ready().isPagedAt(0, unread.sequence(), unread.position())) {
-                pager.onReadFailed(0, unread.sequence(), failure);
+                queue.pager().onReadFailed(0, unread.sequence(), failure);
             }
         }
         callback.accept(new Batch(messages, next));

@@ -16,8 +16,6 @@ import io.sluicemq.base.resource.Share;
 import io.sluicemq.broker.eventloop.FanOutState;
 import io.sluicemq.broker.queue.QueueCoordinator;
 import io.sluicemq.broker.queue.enqueue.LastValueIndex;
-import io.sluicemq.broker.queue.paging.QueuePager;
-import io.sluicemq.broker.queue.pending.QueueState;
 import io.sluicemq.broker.resource.container.PublisherCharges;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
@@ -52,8 +50,7 @@ final class RetainedTopicIndex extends LastValueIndex implements PublisherCharge
     private record Pin(@Nullable Value value, RefCount cursors, Holder holder, int bytes) {}
 
     private final TreeMap<Object, Value> values;
-    private final QueueState queue;
-    private final QueuePager pager;
+    private final QueueCoordinator queue;
     /** The searches that wait for the scan, or for the end of a back-off. */
     private final ArrayDeque<Runnable> searches = new ArrayDeque<>(0);
 
@@ -78,7 +75,6 @@ final class RetainedTopicIndex extends LastValueIndex implements PublisherCharge
     RetainedTopicIndex(QueueCoordinator queue, TreeMap<Object, Value> values) {
         super(queue, queue.pager(), queue.dispatcher(), values);
         this.queue = queue;
-        this.pager = queue.pager();
         this.values = values;
     }
 
@@ -106,7 +102,7 @@ final class RetainedTopicIndex extends LastValueIndex implements PublisherCharge
     @Override
     public void resume() {
         super.resume();
-        while (!searches.isEmpty() && (queue.isRemoved() || (!isScanning() && pager.mayScan()))) {
+        while (!searches.isEmpty() && (queue.isRemoved() || (!isScanning() && queue.pager().mayScan()))) {
             searches.removeFirst().run();
         }
     }
@@ -365,7 +361,7 @@ final class RetainedTopicIndex extends LastValueIndex implements PublisherCharge
         private void search(Callback<Batch> callback) {
             whenIndexed(() -> {
                 if (!Callback.rejectIf(failure, callback)) {
-                    new RetainedSearch(queue, pager, batch -> onRead(batch, callback)).start(values, this);
+                    new RetainedSearch(queue, batch -> onRead(batch, callback)).start(values, this);
                 }
             });
         }

@@ -2,14 +2,13 @@ package io.sluicemq.broker.feature.stream;
 
 import io.sluicemq.api.message.Message;
 import io.sluicemq.base.LoopOwned;
+import io.sluicemq.broker.queue.QueueCoordinator;
 import io.sluicemq.broker.queue.context.QueueJournal;
 import io.sluicemq.broker.queue.index.IndexBlock;
 import io.sluicemq.broker.queue.index.IndexEntry;
 import io.sluicemq.broker.queue.index.IndexSeeker;
 import io.sluicemq.broker.queue.index.PagedIndex;
 import io.sluicemq.broker.queue.index.StoredIndex;
-import io.sluicemq.broker.queue.paging.QueuePager;
-import io.sluicemq.broker.queue.pending.QueueState;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.Arrays;
@@ -33,8 +32,7 @@ final class StreamMessages {
     /** Keeps the records small enough for the space that a full journal has in reserve. */
     private static final int OFFSETS_PER_RECORD = 128;
 
-    private final QueueState queue;
-    private final QueuePager pager;
+    private final QueueCoordinator queue;
     private final IndexSeeker seeker = new IndexSeeker();
     private List<IndexEntry> unrecorded = new ArrayList<>(0);
     private boolean syncScheduled;
@@ -43,9 +41,8 @@ final class StreamMessages {
     private long latestMillis;
     private long cacheBytes;
 
-    StreamMessages(QueueState queue, QueuePager pager) {
+    StreamMessages(QueueCoordinator queue) {
         this.queue = queue;
-        this.pager = pager;
     }
 
     /** Call after the index has been restored. */
@@ -102,7 +99,7 @@ final class StreamMessages {
         }
         scheduleSync();
         queue.pending().onAdded(bodyBytes, latestMillis);
-        pager.updateMemoryUsage();
+        queue.pager().updateMemoryUsage();
     }
 
     private void recordOffsets() {
@@ -161,7 +158,7 @@ final class StreamMessages {
             if (loaded) {
                 onLoaded.run();
             } else {
-                pager.backOff();
+                queue.pager().backOff();
             }
             onDone.run();
         };
@@ -220,7 +217,7 @@ final class StreamMessages {
             }
             checkFailure(first, () -> {
                 if (queue.ready().isPagedAt(0, first, found.positions()[0])) {
-                    pager.onReadFailed(0, first, failure);
+                    queue.pager().onReadFailed(0, first, failure);
                 }
             }, this::complete);
         }

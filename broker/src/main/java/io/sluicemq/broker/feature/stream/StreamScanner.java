@@ -7,13 +7,11 @@ import io.sluicemq.api.message.Message;
 import io.sluicemq.base.LogEvent;
 import io.sluicemq.base.LogRateLimiter;
 import io.sluicemq.base.LoopOwned;
-import io.sluicemq.broker.queue.dispatch.Dispatcher;
+import io.sluicemq.broker.queue.QueueCoordinator;
 import io.sluicemq.broker.queue.dispatch.SelectorScanner;
 import io.sluicemq.broker.queue.entry.ConsumerCursor;
 import io.sluicemq.broker.queue.entry.QueueConsumer;
 import io.sluicemq.broker.queue.entry.QueueEntry;
-import io.sluicemq.broker.queue.paging.QueuePager;
-import io.sluicemq.broker.queue.pending.QueueState;
 import java.util.ArrayList;
 import java.util.IdentityHashMap;
 import java.util.LinkedHashSet;
@@ -51,21 +49,17 @@ final class StreamScanner {
         }
     }
 
-    private final QueueState queue;
+    private final QueueCoordinator queue;
     private final StreamMessages stream;
-    private final QueuePager pager;
-    private final Dispatcher dispatcher;
     private final Map<QueueConsumer, Reader> readers = new IdentityHashMap<>(1);
     private final SequencedSet<Reader> waiting = new LinkedHashSet<>();
     private final LogRateLimiter missLog = new LogRateLimiter(TimeUnit.SECONDS.toNanos(10));
     private boolean reading;
     private long missedMessages;
 
-    StreamScanner(QueueState queue, StreamMessages stream, QueuePager pager, Dispatcher dispatcher) {
+    StreamScanner(QueueCoordinator queue, StreamMessages stream) {
         this.queue = queue;
         this.stream = stream;
-        this.pager = pager;
-        this.dispatcher = dispatcher;
     }
 
     long missedMessages() {
@@ -127,7 +121,7 @@ final class StreamScanner {
         while (!waiting.isEmpty()) {
             Reader reader = waiting.getFirst();
             QueueConsumer first = reader.consumer;
-            if (pager.mayScan() && dispatcher.canTake(first)) {
+            if (queue.pager().mayScan() && queue.dispatcher().canTake(first)) {
                 stream.read(first.cursor().next(0), reader.seekMillis, batchSize(first),
                         batchBytes(first),
                         batch -> onRead(reader, batch));
@@ -141,7 +135,7 @@ final class StreamScanner {
 
     private long batchBytes(QueueConsumer consumer) {
         long window = queue.memory().isTight() ? QueueConsumer.LOW_MEMORY_WINDOW_BYTES : consumer.windowLimitBytes();
-        return Math.min(pager.scanBytes(), window - consumer.unwrittenBytes());
+        return Math.min(queue.pager().scanBytes(), window - consumer.unwrittenBytes());
     }
 
     private static int batchSize(QueueConsumer consumer) {
@@ -155,7 +149,7 @@ final class StreamScanner {
             first.consumer.cursor().advanceTo(0, batch.start());
         }
         List<QueueConsumer> served = new ArrayList<>();
-        dispatcher.whileDispatching(() -> {
+        queue.dispatcher().whileDispatching(() -> {
             int examined = 0;
             for (Reader reader : List.copyOf(waiting)) {
                 if (examined >= MAX_EXAMINED) {
@@ -179,9 +173,9 @@ final class StreamScanner {
     }
 
     private void resume(List<QueueConsumer> consumers) {
-        consumers.forEach(dispatcher::offer);
-        dispatcher.onScanCompleted();
-        dispatcher.returnUnusedCredit(consumers);
+        consumers.forEach(queue.dispatcher()::offer);
+        queue.dispatcher().onScanCompleted();
+        queue.dispatcher().returnUnusedCredit(consumers);
     }
 
     /** Delivers the messages of a batch that the consumer wants and can take, and returns how many it has examined. */
@@ -213,7 +207,7 @@ final class StreamScanner {
 
     private boolean tryExamine(Reader reader, Message message, long offset) {
         QueueConsumer consumer = reader.consumer;
-        if (!dispatcher.canTake(consumer) || (message.chunks() != null && offset < stream.firstOffset())) {
+        if (!queue.dispatcher().canTake(consumer) || (message.chunks() != null && offset < stream.firstOffset())) {
             return false; // retention may have released the body during the read
         }
         QueueEntry entry = new QueueEntry(queue, message, offset, QueueEntry.NEVER);
@@ -231,8 +225,8 @@ final class StreamScanner {
         if (!consumer.isPresettled()) {
             entry.markUnsettledCopy();
         }
-        dispatcher.chargeRate(consumer);
-        dispatcher.assignCopy(entry, consumer);
+        queue.dispatcher().chargeRate(consumer);
+        queue.dispatcher().assignCopy(entry, consumer);
         queue.onDispatched(entry);
         queue.rates().countOut();
         entry.deliver(queue.loop());

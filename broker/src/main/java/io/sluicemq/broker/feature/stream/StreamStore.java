@@ -42,8 +42,8 @@ final class StreamStore implements QueueStore {
 
     StreamStore(QueueCoordinator queue) {
         this.queue = queue;
-        this.messages = new StreamMessages(queue, queue.pager());
-        this.scanner = new StreamScanner(queue, messages, queue.pager(), queue.dispatcher());
+        this.messages = new StreamMessages(queue);
+        this.scanner = new StreamScanner(queue, messages);
     }
 
     @Override

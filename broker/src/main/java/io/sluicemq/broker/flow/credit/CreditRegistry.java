@@ -84,7 +84,7 @@ public final class CreditRegistry {
     public void routesChanged(RoutingView host) {
         for (CreditReservation credit : all.toArray(NONE)) {
             if (credit.host() == host) {
-                credit.routesChanged();
+                credit.refreshPlan();
             }
         }
     }
@@ -103,7 +103,7 @@ public final class CreditRegistry {
             CreditReservation[] credits = awaitingResources.toArray(NONE);
             awaitingResources.clear();
             for (CreditReservation credit : credits) {
-                credit.resourcesRecovered();
+                credit.tryAcquire();
             }
         }
     }

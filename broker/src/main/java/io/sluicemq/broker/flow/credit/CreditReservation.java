@@ -397,12 +397,8 @@ public final class CreditReservation implements ProducerCredits {
         return plan.messagesIn(account, reserved);
     }
 
-    void routesChanged() {
-        refreshPlan();
-    }
-
     /** Moves the reservation to the current route and limits, revoking credit that no longer fits. */
-    private void refreshPlan() {
+    void refreshPlan() {
         RoutingTable<QueueProxy> now = host().table();
         RoutingResult route = session.routeFor(probe);
         table = now;
@@ -453,7 +449,7 @@ public final class CreditReservation implements ProducerCredits {
     }
 
     /** Grants as much of the request as fits, or waits for capacity. */
-    private void tryAcquire() {
+    void tryAcquire() {
         retryAt = NEVER;
         if (isBlockedByAlarm()) {
             cancelRateWait();
@@ -548,10 +544,6 @@ public final class CreditReservation implements ProducerCredits {
         cancelRateWait();
         session.admission().cancel(this);
         registry.stopAwaitingResources(this);
-    }
-
-    void resourcesRecovered() {
-        tryAcquire();
     }
 
     void granted(int count) {

@@ -40,7 +40,7 @@ final class ChunkWriter implements BodyWriter {
     private final LoopBodyStore store;
     private final Listener listener;
     /** Whether the writer fails instead of waiting while the journal is full. */
-    private boolean temporary;
+    private final boolean temporary;
     /** Whether the last write ended because the writer {@link #isLimited}. */
     private boolean stoppedAtLimit;
 
@@ -53,7 +53,8 @@ final class ChunkWriter implements BodyWriter {
     private @Nullable Callback<ChunkedBody> finishing;
 
     ChunkWriter(LoopBodyStore store, Listener listener, BrokerJournal journal, InputBudget.@Nullable Account input,
-            @Nullable ConnectionDiskState disk) {
+            @Nullable ConnectionDiskState disk, boolean temporary) {
+        this.temporary = temporary;
         this.disk = disk;
         this.journal = journal;
         this.input = input;
@@ -74,10 +75,6 @@ final class ChunkWriter implements BodyWriter {
 
     boolean temporary() {
         return temporary;
-    }
-
-    void setTemporary(boolean temporary) {
-        this.temporary = temporary;
     }
 
     boolean stoppedAtLimit() {

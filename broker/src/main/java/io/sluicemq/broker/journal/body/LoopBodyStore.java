@@ -113,7 +113,7 @@ public final class LoopBodyStore implements BodyStore {
 
     @Override
     public BodyWriter openWriter(BodyWriter.Listener listener) {
-        return openWriter(listener, null, null);
+        return openWriter(listener, null, null, false);
     }
 
     /** Returns this store for one connection, whose input includes what its writers buffer. */
@@ -121,7 +121,7 @@ public final class LoopBodyStore implements BodyStore {
         return new BodyStore() {
             @Override
             public BodyWriter openWriter(BodyWriter.Listener listener) {
-                return LoopBodyStore.this.openWriter(listener, input, disk);
+                return LoopBodyStore.this.openWriter(listener, input, disk, false);
             }
 
             @Override
@@ -151,14 +151,12 @@ public final class LoopBodyStore implements BodyStore {
         if (journal.state().kind() != JournalState.Kind.OPEN) {
             return null;
         }
-        ChunkWriter writer = openWriter(listener, null, null);
-        writer.setTemporary(true);
-        return writer;
+        return openWriter(listener, null, null, true);
     }
 
     private ChunkWriter openWriter(BodyWriter.Listener listener, InputBudget.@Nullable Account input,
-            @Nullable ConnectionDiskState disk) {
-        ChunkWriter writer = new ChunkWriter(this, listener, journal, input, disk);
+            @Nullable ConnectionDiskState disk, boolean temporary) {
+        ChunkWriter writer = new ChunkWriter(this, listener, journal, input, disk, temporary);
         writers.add(writer);
         counters.increment(Counter.PARTIAL_BODIES);
         memory.budget().partialBodies().add(1);

@@ -1,5 +1,7 @@
 package io.sluicemq.broker.observe.metrics;
 
+import io.sluicemq.api.admin.MetricsSnapshot.ProtocolMetrics;
+
 /** One protocol's connection, channel and consumer counts on one loop. Owned by that loop. */
 public final class ProtocolCounters {
 
@@ -7,24 +9,16 @@ public final class ProtocolCounters {
     private long channels;
     private long consumers;
 
-    public long connections() {
-        return connections;
+    public ProtocolMetrics snapshot() {
+        return new ProtocolMetrics(connections, channels, consumers);
     }
 
     public void addConnections(long delta) {
         connections += delta;
     }
 
-    public long channels() {
-        return channels;
-    }
-
     public void addChannels(long delta) {
         channels += delta;
-    }
-
-    public long consumers() {
-        return consumers;
     }
 
     public void addConsumers(long delta) {

@@ -175,9 +175,7 @@ public final class ScheduledDeliveryHandler {
             budget.onJournalFull();
         } else if (position >= 0) {
             int before = memoryBytes(entry);
-            entry.setLocation(position + PagedIndex.TRANSIENT);
-            entry.setShare(queue.journal().lastRecordBytes());
-            entry.setMessage(null);
+            entry.onPagedOut(position + PagedIndex.TRANSIENT, queue.journal().lastRecordBytes());
             residentBytes -= message.memoryBytes();
             residents--;
             budget.spend(entry.portion());

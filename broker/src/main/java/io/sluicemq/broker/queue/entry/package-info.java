@@ -1,8 +1,7 @@
 /**
  * The state of one message in a queue ({@code QueueEntry}) and of the consumer it is delivered to ({@code
- * QueueConsumer}). The parts of a queue keep their per-message and per-consumer state in public fields of these
- * classes, which avoids lookups and allocation. An architecture test forbids access to those fields from outside the
- * queue packages.
+ * QueueConsumer}). The parts of a queue keep their per-message and per-consumer state in these classes, which
+ * avoids lookups and allocation. An architecture test forbids calls of their setters from outside the queue packages.
  */
 @NullMarked
 package io.sluicemq.broker.queue.entry;

@@ -717,13 +717,8 @@ public final class PagedIndex {
 
     /** Visits all entries in order. */
     public void forEach(EntryVisitor out) {
-        for (PagedIndexChunk chunk = first; chunk != null; chunk = chunk.next()) {
-            for (int i = chunk.from(); i < chunk.to(); i++) {
-                if (!chunk.isHole(i)) {
-                    chunk.visit(i, out);
-                }
-            }
-        }
+        forEachNumbered((_, location, portion, header, body, expires, message) -> out.entry(location, portion, header,
+                body, expires, message));
     }
 
     /** Like {@link #forEach}, with sequence numbers. */

@@ -61,16 +61,19 @@ public final class ScheduledMessage implements Comparable<ScheduledMessage> {
         this.location = location;
     }
 
+    /** Replaces the message with its record. */
+    public void onPagedOut(long location, int portion) {
+        this.location = location;
+        this.portion = portion;
+        message = null;
+    }
+
     public void relocateBy(long delta) {
         location += delta;
     }
 
     public int portion() {
         return portion;
-    }
-
-    public void setShare(int portion) {
-        this.portion = portion;
     }
 
     public int headerBytes() {

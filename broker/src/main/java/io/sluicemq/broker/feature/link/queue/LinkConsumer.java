@@ -8,8 +8,10 @@ import io.sluicemq.api.consumer.ConsumerHandle;
 import io.sluicemq.api.consumer.Delivery.Outcome;
 import io.sluicemq.api.link.LinkConsumerSpec;
 import io.sluicemq.api.link.LinkConsumerTarget;
+import io.sluicemq.api.link.LinkDelivery;
 import io.sluicemq.api.message.ConnectionIdentity;
 import io.sluicemq.api.message.DeadLetterEvent;
+import io.sluicemq.api.message.Message;
 import io.sluicemq.api.message.RejectionDetails;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
@@ -20,6 +22,7 @@ import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.LinkedHashSet;
 import java.util.List;
+import java.util.Objects;
 import java.util.Set;
 import java.util.function.Consumer;
 import org.agrona.collections.LongHashSet;
@@ -99,7 +102,7 @@ public final class LinkConsumer {
     public void pause(ConsumerHandle.PauseReason reason) {
         pause = reason;
         applyPause();
-        links.dispatcher().reoffer(consumer);
+        links.queue().dispatcher().reoffer(consumer);
     }
 
     private void applyPause() {
@@ -115,7 +118,7 @@ public final class LinkConsumer {
     /** See {@link io.sluicemq.api.link.LinkConsumerHandle#holdTopics}. */
     public void holdTopics(List<String> patterns) {
         consumer.holdTopics(patterns);
-        links.dispatcher().reoffer(consumer);
+        links.queue().dispatcher().reoffer(consumer);
     }
 
     void rescan() {
@@ -146,7 +149,7 @@ public final class LinkConsumer {
         unsettled.add(delivery);
         afterDeliveries(() -> {
             if (!closed) {
-                delivery.setSent(true);
+                delivery.sent = true;
                 loop.send(client.loop, () -> client.target.deliver(delivery));
             }
         });
@@ -161,7 +164,7 @@ public final class LinkConsumer {
         links.queue().consumers().offer(consumer);
         afterDeliveries(() -> {
             settle.run();
-            links.dispatcher().onWritten(consumer, entry.windowBytes());
+            links.queue().dispatcher().onWritten(consumer, entry.windowBytes());
         });
     }
 
@@ -216,7 +219,7 @@ public final class LinkConsumer {
             if (!outcome.isFinal()) {
                 sequence.flush();
             }
-            delivery.entry().settle(queueOutcome(delivery, outcome), completion);
+            delivery.entry.settle(queueOutcome(delivery, outcome), completion);
         } else if (completion != null) {
             completion.succeed(loop);
         }
@@ -228,7 +231,7 @@ public final class LinkConsumer {
             return true;
         }
         if (outcome == Outcome.REQUEUED) {
-            sequence.addInDoubt(delivery.number(), delivery.entry());
+            sequence.addInDoubt(delivery.number(), delivery.entry);
             return false;
         }
         sequence.release(delivery.number());
@@ -236,7 +239,7 @@ public final class LinkConsumer {
     }
 
     private Outcome queueOutcome(ForwardedDelivery delivery, Outcome outcome) {
-        QueueEntry entry = delivery.entry();
+        QueueEntry entry = delivery.entry;
         if (outcome == Outcome.REQUEUED) {
             entry.markRedelivered();
         }
@@ -244,7 +247,7 @@ public final class LinkConsumer {
             case ACCEPTED, SENT, MOVED, DELETED, FILTERED -> outcome;
             case RELEASED, RETURNED, REQUEUED -> Outcome.RELEASED;
             case REJECTED, DEAD_LETTERED, POISONED, UNDELIVERABLE ->
-                refused(entry, delivery.deaths(), delivery.refusal());
+                refused(entry, delivery.deaths, delivery.refusal);
             case RELEASED_ELSEWHERE, RETURNED_ELSEWHERE, REQUEUED_ELSEWHERE -> skip(entry);
         };
     }
@@ -268,7 +271,7 @@ public final class LinkConsumer {
     void forEachNumbered(Consumer<LinkRecord.NumberedPosition> out) {
         for (ForwardedDelivery delivery : unsettled) {
             if (delivery.number() != 0) {
-                out.accept(new LinkRecord.NumberedPosition(delivery.number(), delivery.entry().position()));
+                out.accept(new LinkRecord.NumberedPosition(delivery.number(), delivery.entry.position()));
             }
         }
     }
@@ -289,11 +292,11 @@ public final class LinkConsumer {
         loop.send(client.loop, client.onClosed);
         List<QueueEntry> requeued = new ArrayList<>();
         for (ForwardedDelivery delivery : unsettled) {
-            if (settleNumber(delivery, delivery.sent() ? Outcome.REQUEUED : Outcome.RELEASED)) {
-                if (delivery.sent()) {
-                    delivery.entry().markRedelivered();
+            if (settleNumber(delivery, delivery.sent ? Outcome.REQUEUED : Outcome.RELEASED)) {
+                if (delivery.sent) {
+                    delivery.entry.markRedelivered();
                 }
-                requeued.add(delivery.entry());
+                requeued.add(delivery.entry);
             }
         }
         unsettled.clear();
@@ -310,5 +313,120 @@ public final class LinkConsumer {
         close();
         boolean idle = !links.hasSequence(spec.link());
         links.queue().journal().whenDurable(() -> done.accept(idle));
+    }
+
+    /** The connection's copy of a delivery. The entry stays on the queue's loop, which may reclaim it at any time. */
+    private static final class ForwardedDelivery implements LinkDelivery {
+
+        private static final int MAX_REFUSAL_LENGTH = 256;
+
+        private final QueueEntry entry;
+        private final List<DeadLetterEvent> deaths;
+
+        /** Whether the connection may have sent it. Accessed only on the queue's loop. */
+        private boolean sent;
+
+        private @Nullable String refusal;
+
+        private final LinkConsumer consumer;
+        private final Loop clientLoop;
+        private final long number;
+        private final List<String> path;
+        private final List<String> topics;
+        private final boolean redelivered;
+        private final int deliveryCount;
+        private final int windowBytes;
+        private @Nullable Message message;
+
+        ForwardedDelivery(LinkConsumer consumer, Loop clientLoop, QueueEntry entry, long number, List<String> path,
+                List<String> topics) {
+            this.consumer = consumer;
+            this.clientLoop = clientLoop;
+            this.entry = entry;
+            this.number = number;
+            this.path = path;
+            this.topics = topics;
+            this.redelivered = entry.redelivered();
+            this.deliveryCount = entry.deliveryCount();
+            this.windowBytes = entry.windowBytes();
+            this.message = entry.queuedMessage();
+            this.deaths = message.deaths();
+        }
+
+        @Override
+        public void settle(Outcome outcome, @Nullable Completion completion) {
+            clientLoop.send(entry.owner().loop(), () -> consumer.onSettled(this, outcome, completion));
+        }
+
+        @Override
+        public void setRefusal(String reason) {
+            int[] kept = reason.codePoints().limit(MAX_REFUSAL_LENGTH).toArray();
+            refusal = new String(kept, 0, kept.length);
+        }
+
+        @Override
+        public void releaseMessage() {
+            message = null;
+        }
+
+        @Override
+        public Message message() {
+            return Objects.requireNonNull(message, "the delivery's message was released");
+        }
+
+        @Override
+        public long number() {
+            return number;
+        }
+
+        @Override
+        public List<String> path() {
+            return path;
+        }
+
+        @Override
+        public List<String> topics() {
+            return topics;
+        }
+
+        @Override
+        public String queue() {
+            return entry.queue();
+        }
+
+        @Override
+        public boolean redelivered() {
+            return redelivered;
+        }
+
+        @Override
+        public int deliveryCount() {
+            return deliveryCount;
+        }
+
+        @Override
+        public long expiresAtMillis() {
+            return entry.expiresAtMillis();
+        }
+
+        @Override
+        public boolean reportsDeliveryCount() {
+            return false;
+        }
+
+        @Override
+        public boolean settled() {
+            return false;
+        }
+
+        @Override
+        public long remaining() {
+            return 0;
+        }
+
+        @Override
+        public int windowBytes() {
+            return windowBytes;
+        }
     }
 }

@@ -8,12 +8,9 @@ import io.sluicemq.api.message.ConnectionIdentity;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.broker.queue.Queue;
 import io.sluicemq.broker.queue.QueueCoordinator;
-import io.sluicemq.broker.queue.dispatch.Dispatcher;
 import io.sluicemq.broker.queue.entry.MessageObserver;
 import io.sluicemq.broker.queue.entry.QueueConsumer;
 import io.sluicemq.broker.queue.entry.QueueEntry;
-import io.sluicemq.broker.queue.paging.QueuePager;
-import io.sluicemq.broker.queue.pending.QueueState;
 import io.sluicemq.broker.recovery.CheckpointChunkType;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -26,9 +23,7 @@ import java.util.function.Predicate;
 @LoopOwned
 public final class QueueLinks implements MessageObserver {
 
-    private final QueueState queue;
-    private final Dispatcher dispatcher;
-    private final QueuePager pager;
+    private final QueueCoordinator queue;
 
     /** The sequences that have a consumer or in-doubt messages, by link. */
     private final Map<String, OutboundSequence> sequences = new LinkedHashMap<>(2);
@@ -40,8 +35,6 @@ public final class QueueLinks implements MessageObserver {
 
     private QueueLinks(QueueCoordinator queue) {
         this.queue = queue;
-        this.dispatcher = queue.dispatcher();
-        this.pager = queue.pager();
         this.demand = new DemandTracker(this);
     }
 
@@ -54,12 +47,8 @@ public final class QueueLinks implements MessageObserver {
         return queue.observer(QueueLinks.class) != null;
     }
 
-    QueueState queue() {
+    QueueCoordinator queue() {
         return queue;
-    }
-
-    Dispatcher dispatcher() {
-        return dispatcher;
     }
 
     boolean hasSequence(String link) {
@@ -110,7 +99,7 @@ public final class QueueLinks implements MessageObserver {
             }
         }
         if (!queue.isRemoved()) {
-            dispatcher.dispatch();
+            queue.dispatcher().dispatch();
         }
     }
 
@@ -173,7 +162,7 @@ public final class QueueLinks implements MessageObserver {
         holder.end();
         for (int level = 0; level < queue.ready().levels() && !transfers.isEmpty(); level++) {
             for (var each : queue.ready().findRecovered(level, position -> transfers.at(position) != null).entrySet()) {
-                dispatcher.deliverPaged(pager.extract(level, each.getKey(), each.getValue()), holder);
+                queue.dispatcher().deliverPaged(queue.pager().extract(level, each.getKey(), each.getValue()), holder);
             }
         }
     }
