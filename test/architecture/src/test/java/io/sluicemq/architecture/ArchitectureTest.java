@@ -139,7 +139,8 @@ class ArchitectureTest {
                 .check(ProductionCode.CLASSES);
         // These enqueue only after capacity has been reserved.
         assertThat(methodsOf(broker + "queue.PreparedMessages")).contains("hold");
-        ArchitectureRules.onlyFrom(broker + "queue.PreparedMessages", "hold", broker + "transaction.XaParticipant")
+        ArchitectureRules.onlyFrom(broker + "queue.PreparedMessages", "hold",
+                broker + "transaction.ServerXaSession$XaParticipant")
                 .check(ProductionCode.CLASSES);
         ArchitectureRules.onlyFrom(request, "onAdmitted", broker + "flow.AdmissionController")
                 .check(ProductionCode.CLASSES);
