@@ -328,7 +328,7 @@ public final class CheckpointCoordinator {
         QueueCollector(LoopContext context, int index) {
             this.context = context;
             this.index = index;
-            this.remaining = new ArrayDeque<>(context.queues().all());
+            this.remaining = new ArrayDeque<>(context.queues().withDeleted());
         }
 
         @Override

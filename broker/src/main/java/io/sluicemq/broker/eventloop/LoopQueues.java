@@ -3,32 +3,45 @@ package io.sluicemq.broker.eventloop;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.broker.queue.Queue;
 import java.util.Collection;
-import java.util.Collections;
-import java.util.LinkedHashMap;
+import java.util.HashMap;
+import java.util.LinkedHashSet;
 import java.util.Map;
+import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
-/** The queues of all virtual hosts that one event loop owns. */
+/** The queues of all virtual hosts that one event loop owns. A deleted queue stays until its dead letters have left. */
 @LoopOwned
 public final class LoopQueues {
 
-    private final Map<Long, Queue> byId = new LinkedHashMap<>();
-    private final Collection<Queue> all = Collections.unmodifiableCollection(byId.values());
+    private final Set<Queue> existing = new LinkedHashSet<>();
+    private final Map<Long, Queue> byId = new HashMap<>();
 
-    /** Returns a live view, oldest first. */
+    /** Returns a live view of the queues that have not been deleted, oldest first. */
     public Collection<Queue> all() {
-        return all;
+        return existing;
     }
 
+    /** Returns a live view that includes the deleted queues with dead letters. */
+    public Collection<Queue> withDeleted() {
+        return byId.values();
+    }
+
+    /** Returns one of {@link #withDeleted}, or null. */
     public @Nullable Queue find(long id) {
         return byId.get(id);
     }
 
     public void add(Queue queue) {
+        existing.add(queue);
         byId.put(queue.id(), queue);
     }
 
-    public void remove(Queue queue) {
+    public void onDeleted(Queue queue) {
+        existing.remove(queue);
+    }
+
+    /** Removes a deleted queue that needs no more records. */
+    public void forget(Queue queue) {
         byId.remove(queue.id());
     }
 }

@@ -132,20 +132,23 @@ public final class LoopQueueHost implements QueueHost {
     @Override
     public void onRemoved(Queue queue) {
         context.counters().add(Counter.QUEUES, queue.kind().visibility() == QueueKind.Visibility.HIDDEN ? 0 : -1);
-        context.queues().remove(queue);
+        context.queues().onDeleted(queue);
         context.storage().disk().remove(queue);
         context.memory().holders().onRemoved(queue);
         context.tasks().periodicTasks().cancel(queue);
         if (queue.persistence().hasJournaledDeadLetters()) {
             queue.persistence().recordDeadLetters(context.storage().journal()::append);
             context.storage().journal().append(queue.persistence().tombstone());
-        } else if (queue.journal().tryDeleteFromFullJournal()) {} else {
+        } else if (queue.journal().tryDeleteFromFullJournal()) {
+            context.queues().forget(queue);
+        } else {
             deleteFromJournal(queue);
         }
         context.loop().send(host.home().loop(), () -> host.topology().queueRemoved(queue));
     }
 
     void deleteFromJournal(Queue queue) {
+        context.queues().forget(queue);
         if (queue.isJournaled()) {
             context.storage().journal().append(new TopologyRecord.QueueDeleted(queue.id()));
         }

@@ -249,7 +249,7 @@ public final class VirtualHost implements RoutingView {
     /** Returns the host's queues, including deleted ones that still have dead letters. Call on that loop. */
     public List<Queue> queuesOn(Loop loop) {
         LoopContext context = contexts[loop.index()];
-        return context.queues().all().stream()
+        return context.queues().withDeleted().stream()
                 .filter(queue -> queue.account().virtualHost().equals(name))
                 .sorted(Comparator.comparingLong(Queue::id))
                 .toList();

@@ -20,7 +20,8 @@ public final class ConversionFault {
         Object engine = get(get(get(broker, "runtime"), "serving"), "engine");
         for (Object context : (Object[]) get(engine, "contexts")) {
             PagingFault.runOn((Loop) get(context, "loop"),
-                    () -> set(get(get(context, "bodies"), "conversions"), "running", new StallingSet(user)));
+                    () -> set(get(get(get(context, "storage"), "bodies"), "conversions"), "running",
+                            new StallingSet(user)));
         }
     }
 

@@ -35,7 +35,7 @@ public final class PagingFault {
         for (Object context : (Object[]) get(engine, "contexts")) {
             Loop loop = (Loop) get(context, "loop");
             runOn(loop, () -> {
-                for (Object queue : (Collection<?>) get(context, "queues")) {
+                for (Object queue : (Collection<?>) get(get(context, "queues"), "existing")) {
                     Object state = get(queue, "parts");
                     if (queues.length == 0 || List.of(queues).contains((String) get(state, "name"))) {
                         Object journal = get(state, "journal");

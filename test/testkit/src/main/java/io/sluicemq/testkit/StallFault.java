@@ -23,7 +23,7 @@ public final class StallFault implements AutoCloseable {
 
     /** Stops the journal's writer and readers before their next step. */
     public void stallDisk() throws IllegalAccessException {
-        Object journal = get(get(contexts[0], "journal"), "journal");
+        Object journal = get(get(get(contexts[0], "storage"), "journal"), "journal");
         stall(get(journal, "writerWorker"));
         for (Object reader : (List<?>) get(journal, "readerWorkers")) {
             stall(reader);
