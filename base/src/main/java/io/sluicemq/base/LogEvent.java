@@ -373,7 +373,7 @@ public enum LogEvent {
     USERS_CHANGED(7101, Level.INFO, "A user was added, changed or removed. Shows the actor and the result.", "None."),
     RELOAD_AUDIT(7102, Level.INFO, "The configuration was reloaded. Shows the actor and the changes.", "None."),
     ADMIN_ACTION(7103, Level.INFO,
-            "An operator acted on a queue or exchange over HTTP, for example by purging it.", "None."),
+            "An operator acted on a queue, an exchange or the journal over HTTP, for example by purging it.", "None."),
     CONNECTION_CLOSED_BY_OPERATOR(7104, Level.INFO,
             "An operator closed a client connection over HTTP. Shows the actor and the reason.", "None."),
     LIMITS_SET(7105, Level.INFO, "An operator changed limits over HTTP. Shows the actor and the limits.", "None."),

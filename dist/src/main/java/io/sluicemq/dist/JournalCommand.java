@@ -1,6 +1,7 @@
 package io.sluicemq.dist;
 
 import io.sluicemq.cli.CommandGroup;
+import io.sluicemq.cli.admin.CompactJournalCommand;
 import io.sluicemq.server.DataDirectoryInspector;
 import io.sluicemq.server.data.DataDirectoryRepair;
 import java.io.IOException;
@@ -12,17 +13,18 @@ import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 import picocli.CommandLine.TypeConversionException;
 
-/** {@code sluicemq journal verify}, {@code dump} and {@code repair}: tools for a stopped broker's journal. */
+/** {@code sluicemq journal verify}, {@code dump} and {@code repair} for a stopped broker, and {@code compact}. */
 @Command(
         name = "journal",
         mixinStandardHelpOptions = true,
-        description = "Inspect or repair the journal of a stopped broker.",
+        description = "Inspect or repair a stopped broker's journal, or compact a running one's.",
+        subcommands = CompactJournalCommand.class,
         synopsisSubcommandLabel = "COMMAND",
         footer = {
             "",
             "DIR is the broker's data directory or a directory of .log segment files.",
             "The default is the data directory of the local broker.",
-            "Only repair modifies it. A broker cannot start on it while the command runs.",
+            "Verify and dump do not modify it. A broker cannot start on it while they or repair run.",
             "",
             "  sluicemq journal verify data",
             "  sluicemq journal dump data --from 0x4000000",

@@ -47,6 +47,13 @@ class AdminSocketCommandsIT {
     }
 
     @Test
+    void shouldCompactTheJournal() {
+        assertThat(run("journal", "compact")).as("%s", err).isZero();
+
+        assertThat(err.toString()).contains("Compacted: the journal had ").doesNotContain("had 0 B");
+    }
+
+    @Test
     void shouldListAddresses() {
         assertThat(run("get", "addresses", "-o", "json")).isZero();
 

@@ -127,7 +127,7 @@ class MainIT {
         assertThat(run("journal")).isEqualTo(2);
         assertThat(err.toString().lines())
                 .containsExactly(
-                        "sluicemq journal: missing command: dump, repair or verify",
+                        "sluicemq journal: missing command: compact, dump, repair or verify",
                         "Run 'sluicemq journal --help' for the commands.");
     }
 

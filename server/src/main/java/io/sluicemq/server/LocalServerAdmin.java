@@ -7,6 +7,7 @@ import io.sluicemq.api.admin.AdminLogin;
 import io.sluicemq.api.admin.BrokerAdmin;
 import io.sluicemq.api.admin.BrokerEvent;
 import io.sluicemq.api.admin.ClusterAdmin;
+import io.sluicemq.api.admin.CompactionView;
 import io.sluicemq.api.admin.NotReadyReason;
 import io.sluicemq.api.admin.OperationRejectedException;
 import io.sluicemq.api.admin.ProvisioningAdmin;
@@ -210,6 +211,18 @@ final class LocalServerAdmin implements ServerAdmin {
         } catch (ConfigException e) {
             throw new IllegalArgumentException(e.getMessage(), e);
         }
+    }
+
+    @Override
+    public synchronized CompactionView compactJournal(AdminCaller actor) {
+        broker.requireServing().engine().requestedCompaction().start();
+        AuditLogger.logChange(LogEvent.ADMIN_ACTION, actor.toString(), "requested a compaction of the journal");
+        return journalCompaction();
+    }
+
+    @Override
+    public CompactionView journalCompaction() {
+        return broker.requireServing().engine().requestedCompaction().view();
     }
 
     @Override

@@ -135,6 +135,18 @@ public final class ChunkIndex {
         listener.onReleased(1, sequence.length(), heapBytes(1, count), reclaimable);
     }
 
+    /** Adds the chunks that a search covers. Visits every chunk of the sequences that began before its end. */
+    public void findLive(LiveRecordSearch search) {
+        for (ChunkSequence sequence : sequences.values()) {
+            for (int i = sequence.id() > search.highest() ? -1 : sequence.count() - 1; i >= 0; i--) {
+                long position = sequence.position(i);
+                if (search.covers(position)) {
+                    search.add(position);
+                }
+            }
+        }
+    }
+
     /** A chunk that compaction may move. */
     public record Chunk(ChunkSequence sequence, int index) {}
 

@@ -1,14 +1,29 @@
 package io.sluicemq.store;
 
+import java.nio.ByteBuffer;
+
 /** Compaction callbacks. They run on the housekeeping thread and must not block; any thread may respond later. */
 public interface CompactionListener {
 
-    /** Must call {@link CompactionRecordBatch#keep} for each live record, then {@link CompactionRecordBatch#complete} once. */
-    void selectLive(CompactionRecordBatch candidates);
+    /**
+     * Must {@link LiveRecordSearch#add} the live records that the search covers, then call
+     * {@link LiveRecordSearch#complete} once. A record that it omits stays where it is.
+     */
+    void findLive(LiveRecordSearch search);
+
+    /**
+     * Announces that a record of the last search is about to be copied, and returns whether it may be. The record may
+     * have been released since the search.
+     *
+     * @param payload little-endian, and valid only during the call
+     */
+    default boolean prepareMove(long position, int type, ByteBuffer payload) {
+        return true;
+    }
 
     /**
      * Reports durable copies. For each record still in use, the listener must update its references, {@link Journal#retain}
-     * the new position and {@link Journal#release} the old one, then call {@link RecordRelocations#applied} once.
+     * the new position and {@link Journal#release} the old one, then call {@link RecordRelocations#markApplied} once.
      */
     void onMoved(RecordRelocations moves);
 }

@@ -1,69 +1,178 @@
 package io.sluicemq.store;
 
+import java.util.ArrayList;
+import java.util.Comparator;
 import java.util.HashMap;
+import java.util.List;
 import java.util.Map;
-import org.jspecify.annotations.Nullable;
+import java.util.stream.Stream;
 
 /**
- * Chooses the segment to compact. Normally only sparse segments are worth the copying. While space is short,
- * producers would be blocked otherwise, so any segment with a tenth to gain qualifies. Confined to the housekeeping thread.
+ * Chooses the segments to compact (decision 0405). Confined to the housekeeping thread, unless noted.
+ *
+ * <p>A sparse segment is always worth the copying. One that holds earlier copies must be sparser still, 1/16 instead of 1/4
+ * live by default, because its records have shown that they last. The others wait until the dead bytes exceed a third of the live bytes
+ * plus two segments. One <em>cycle</em> then compacts them all, so that their survivors fill whole segments, which later
+ * cycles leave alone. While space is short, producers would be blocked otherwise, so any segment with a tenth to gain
+ * qualifies.
  */
 final class CompactionPolicy {
 
-    private static final double FULL_THRESHOLD = 0.9;
+    /** A segment that is at least this live is never compacted. */
+    private static final double FULL_RATIO = 0.9;
+    /** A cycle compacts the segments that are less live than this. */
+    private static final double CYCLE_RATIO = 0.75;
+    /** Copies from a segment that is less live than this may use the reserve of a full disk. */
+    private static final double RESERVE_RATIO = 0.25;
+    private static final int CYCLE_SLACK_SEGMENTS = 2;
+    /** Limits the live bytes of a selection, and those that it skips in each direction. */
+    private static final int SELECTION_SEGMENTS = 4;
+    /** Limits the heap that a search takes. */
+    private static final int SELECTION_RECORDS = 1 << 18;
 
+    /** A measurement is valid until the retained bytes fall below this part of what they were. */
+    private static final double REMEASURE_RATIO = 0.95;
     private static final double MAX_UNUSED_RATIO = 0.25;
     private static final int COPY_OVERHEAD_BYTES =
             JournalRecordFormat.HEADER_BYTES + JournalRecordFormat.MOVED_PREFIX_BYTES;
 
     private final ActiveSegmentList segments;
     private final JournalOptions options;
-    private final Map<JournalSegment, Long> retainedAfterScan = new HashMap<>();
+    private final Map<JournalSegment, Long> retainedAfterVisit = new HashMap<>();
+    /** The current cycle covers the segments below this position; 0 if there is none. */
+    private long cycleEnd;
+    private double cycleRatio;
+    private boolean takesAnyGain;
 
     CompactionPolicy(ActiveSegmentList segments, JournalOptions options) {
         this.segments = segments;
         this.options = options;
     }
 
+    /** Begins a cycle that compacts every segment below a position that has anything to gain. */
+    void beginFullCycle(long end) {
+        retainedAfterVisit.clear();
+        cycleEnd = end;
+        cycleRatio = FULL_RATIO;
+    }
+
+    boolean isInFullCycle() {
+        return cycleEnd > 0 && cycleRatio == FULL_RATIO;
+    }
+
     /**
-     * Returns the sparsest eligible segment, or null.
+     * Returns the sparsest eligible segment with its eligible neighbors, in order; empty if there is none.
      *
-     * @param capacityBytes the space available for copies from a segment that is not {@link #isSparse sparse}
+     * @param capacityBytes the space available for copies from a segment that may not {@link #mayUseReserve use the reserve}
      */
-    @Nullable
-    JournalSegment select(long replayStart, boolean spaceIsShort, long capacityBytes) {
-        retainedAfterScan.keySet().removeIf(each -> each.deleted);
-        JournalSegment best = null;
-        long totalGain = 0;
-        for (JournalSegment each : segments.all()) {
-            if (each.end > replayStart) {
-                break;
-            }
+    List<JournalSegment> select(long replayStart, boolean spaceIsShort, long capacityBytes) {
+        retainedAfterVisit.keySet().removeIf(each -> each.deleted);
+        List<JournalSegment> covered = Stream.of(segments.all()).takeWhile(each -> each.end <= replayStart).toList();
+        long live = 0;
+        long dead = 0;
+        boolean cycleContinues = false;
+        for (JournalSegment each : covered) {
             if (each.rescanRequested) {
                 each.rescanRequested = false;
-                retainedAfterScan.remove(each);
+                each.measurement = JournalSegment.Measurement.NONE;
+                retainedAfterVisit.remove(each);
             }
-            if (!each.isIdle() && each.retainedBytes() < retainedAfterScan.getOrDefault(each, Long.MAX_VALUE)) {
-                totalGain += gainBytes(each);
-                best = best == null || liveRatio(each) < liveRatio(best) ? each : best;
+            live += each.isIdle() ? 0 : Math.min(each.sizeBytes(), liveBytes(each));
+            dead += isCandidate(each) ? gainBytes(each) : 0;
+            cycleContinues |= each.end <= cycleEnd && isSelectable(each, cycleRatio, capacityBytes);
+        }
+        if (!cycleContinues) {
+            boolean due = dead > live / 3 + (long) CYCLE_SLACK_SEGMENTS * options.segmentBytes();
+            cycleEnd = due ? replayStart : 0;
+            cycleRatio = CYCLE_RATIO;
+        }
+        // A gain below one segment frees no file. It is typical of a queue that is being drained in order.
+        takesAnyGain = spaceIsShort && dead >= options.segmentBytes();
+        int best = -1;
+        for (int i = 0; i < covered.size(); i++) {
+            JournalSegment each = covered.get(i);
+            if (isSelectable(each, maxRatio(each), capacityBytes)
+                    && (best < 0 || liveRatio(each) < liveRatio(covered.get(best)))) {
+                best = i;
             }
         }
-        if (best == null || isSparse(best)) {
-            return best;
-        }
-        // A smaller gain frees no file. It is typical of a queue that is being drained in order.
-        return spaceIsShort && totalGain >= options.segmentBytes() && liveBytes(best) <= capacityBytes ? best : null;
+        return best < 0 ? List.of() : withNeighbors(covered, best, spaceIsShort, capacityBytes);
     }
 
-    boolean isSparse(JournalSegment segment) {
-        return liveRatio(segment) < options.compactionThreshold();
+    /** The live ratio below which a segment is compacted now. */
+    private double maxRatio(JournalSegment segment) {
+        double sparse = options.compactionThreshold();
+        double ratio = segment.hasCopies ? sparse * sparse : sparse;
+        if (takesAnyGain) {
+            return Math.max(ratio, FULL_RATIO);
+        }
+        return cycleEnd == 0 ? ratio : Math.max(ratio, segment.end <= cycleEnd ? cycleRatio : CYCLE_RATIO);
     }
 
-    /** A segment that is still in use after a scan is retried on request, or once its retained bytes decrease. */
-    void onScanned(JournalSegment segment) {
-        if (!segment.isIdle()) {
-            retainedAfterScan.put(segment, segment.retainedBytes());
+    boolean isWorthCompacting(JournalSegment segment) {
+        return isBelow(segment, maxRatio(segment));
+    }
+
+    private boolean isCandidate(JournalSegment segment) {
+        return segment.retainedRecords() > 0 && gainBytes(segment) > 0
+                && segment.retainedBytes() < retainedAfterVisit.getOrDefault(segment, Long.MAX_VALUE);
+    }
+
+    private boolean isSelectable(JournalSegment segment, double maxRatio, long capacityBytes) {
+        return isCandidate(segment) && isBelow(segment, maxRatio)
+                && (mayUseReserve(segment) || liveBytes(segment) <= capacityBytes);
+    }
+
+    /**
+     * The writers dilute the copies between two selections, so a selection is large. The originals are freed only after
+     * their copies are complete, so it is small while space is short.
+     */
+    private List<JournalSegment> withNeighbors(List<JournalSegment> covered, int best, boolean spaceIsShort,
+            long capacityBytes) {
+        long maxBytes = (spaceIsShort ? 1L : SELECTION_SEGMENTS) * options.segmentBytes();
+        List<JournalSegment> selected = new ArrayList<>(List.of(covered.get(best)));
+        long bytes = liveBytes(covered.get(best));
+        long records = covered.get(best).retainedRecords();
+        for (int direction = -1; direction <= 1; direction += 2) {
+            long skippedBytes = 0;
+            for (int i = best + direction; i >= 0 && i < covered.size() && skippedBytes <= maxBytes; i += direction) {
+                JournalSegment each = covered.get(i);
+                if (isCandidate(each) && isWorthCompacting(each)
+                        && bytes + liveBytes(each) <= Math.min(maxBytes, capacityBytes)
+                        && records + each.retainedRecords() <= SELECTION_RECORDS) {
+                    selected.add(each);
+                    bytes += liveBytes(each);
+                    records += each.retainedRecords();
+                } else {
+                    skippedBytes += each.retainedBytes();
+                }
+            }
         }
+        selected.sort(Comparator.comparingLong(each -> each.start));
+        return selected;
+    }
+
+    /** Whether a segment is less live than a ratio, and has anything to gain. Thread-safe. */
+    static boolean isBelow(JournalSegment segment, double maxRatio) {
+        return liveRatio(segment) < maxRatio && gainBytes(segment) > 0;
+    }
+
+    boolean mayUseReserve(JournalSegment segment) {
+        return liveRatio(segment) < Math.max(RESERVE_RATIO, options.compactionThreshold());
+    }
+
+    /** A segment that is still in use after its compaction is retried on request, or once its retained bytes decrease. */
+    void onVisited(JournalSegment segment) {
+        retainedAfterVisit.put(segment, segment.retainedBytes());
+    }
+
+    /** The space that the copy of a record takes, with its part of the end of a segment that is too small for another. */
+    long copyCostBytes(int payloadBytes) {
+        int bytes = JournalRecordFormat.recordBytes(JournalRecordFormat.MOVED_PREFIX_BYTES + payloadBytes);
+        int usable = options.segmentBytes() - SegmentHeader.BYTES - JournalRecordFormat.SEAL_BYTES;
+        return bytes > usable
+                ? JournalTail.segmentBytesFor(bytes)
+                : Math.ceilDiv(options.segmentBytes(), usable / bytes);
     }
 
     /** The bytes that compacting the segment would free, or 0 if they are too few. Thread-safe. */
@@ -73,20 +182,19 @@ final class CompactionPolicy {
                 (double) (SegmentHeader.BYTES + segment.unusedEndBytes) / segment.sizeBytes());
         long copyBytes = segment.retainedBytes() + segment.retainedRecords() * COPY_OVERHEAD_BYTES;
         long cost = Math.max(liveBytes(segment), (long) (copyBytes / (1 - unused)));
-        return cost < FULL_THRESHOLD * segment.sizeBytes() ? segment.sizeBytes() - cost : 0;
+        return cost < FULL_RATIO * segment.sizeBytes() ? segment.sizeBytes() - cost : 0;
     }
 
     private static double liveRatio(JournalSegment segment) {
         return (double) liveBytes(segment) / segment.sizeBytes();
     }
 
-    /**
-     * Retained bytes understate records that several queues shared, and large records that leave part of a segment
-     * unused. Copies therefore count with their real size until some are released, or they would be copied forever.
-     */
+    /** Retained bytes understate a record that some of its queues have released, so a measurement overrides them. */
     private static long liveBytes(JournalSegment segment) {
         long retained = segment.retainedBytes();
-        boolean copiesLive = retained >= FULL_THRESHOLD * segment.retainedAfterCopy;
-        return copiesLive ? Math.max(retained, segment.copiedBytes.get()) : retained;
+        JournalSegment.Measurement measured = segment.measurement;
+        return retained >= REMEASURE_RATIO * measured.retainedBytes()
+                ? Math.max(retained, measured.copyCostBytes())
+                : retained;
     }
 }

@@ -70,6 +70,8 @@ public final class Journal {
     private final AtomicReference<@Nullable Runnable> releaseListener = new AtomicReference<>();
     private final ConcurrentLinkedQueue<SyncWaiter> syncWaiters = new ConcurrentLinkedQueue<>();
     private volatile long durable;
+    /** See {@link #limitAppends}. */
+    private volatile long appendLimit = Long.MAX_VALUE;
     private volatile boolean housekeeperAwaitsSync;
     private volatile @Nullable Consumer<IOException> readFailureListener;
     private @Nullable JournalCompactor compactor;
@@ -278,12 +280,26 @@ public final class Journal {
         segment.retain(payloadBytes, records);
     }
 
-    /** Reports that the {@link CompactionListener} now knows a retained record that an earlier scan may have left. */
+    /** Reports that the {@link CompactionListener} now knows a retained record that an earlier search may have left. */
     public void onMovable(long position) {
         JournalSegment segment = segments.find(position);
         if (segment != null && !segment.rescanRequested) {
             segment.rescanRequested = true;
             wakeHousekeeper();
+        }
+    }
+
+    /**
+     * Compacts, without pacing, every segment that both checkpoints cover and that has a tenth to gain. Call after
+     * {@link #start}.
+     *
+     * @param onDone runs on any thread and must not block; it never runs if the journal fails or is closed first
+     */
+    public void compactAll(Runnable onDone) {
+        if (compactor == null) {
+            onDone.run();
+        } else {
+            compactor.compactAll(onDone);
         }
     }
 
@@ -464,16 +480,16 @@ public final class Journal {
     }
 
     /**
-     * The size of segments that can be reclaimed once the older checkpoint covers them: those without live records and,
-     * while space is short, those worth compacting.
+     * The size of segments that can be reclaimed once the older checkpoint covers them: those without live records, sparse
+     * ones and, while space is short, all that are worth compacting.
      */
     public long bytesAwaitingCheckpoint() {
         long replayStart = checkpointer.replayStart();
         long end = end();
         long bytes = 0;
         for (JournalSegment segment : segments.all()) {
-            boolean reclaimable = segment.isIdle()
-                    || isShortOfSpace() && compactor != null && CompactionPolicy.gainBytes(segment) > 0;
+            boolean reclaimable = segment.isIdle() || compactor != null
+                    && CompactionPolicy.isBelow(segment, isShortOfSpace() ? 1 : options.compactionThreshold());
             long neededUntil = segment.isIdle() ? segment.neededUntil() : segment.end;
             if (neededUntil > replayStart && segment.end <= end && reclaimable) {
                 bytes += segment.sizeBytes();
@@ -498,6 +514,9 @@ public final class Journal {
         if (kind != JournalState.Kind.OPEN && !(reserved && kind == JournalState.Kind.FULL)) {
             return JournalClient.NO_CAPACITY;
         }
+        if (!reserved && appendLimit != Long.MAX_VALUE && tail.claimedEnd() >= appendLimit) {
+            return JournalClient.NO_CAPACITY;
+        }
         if (tail.spare() == null) {
             long left = tail.unclaimedBytes() - bytes;
             if (reserved && left < options.segmentBytes() / 2) {
@@ -508,6 +527,14 @@ public final class Journal {
             }
         }
         return tail.claim(bytes, claim);
+    }
+
+    /** Makes messages wait once the journal has reached a position, until the next call. Housekeeping thread only. */
+    void limitAppends(long position) {
+        if (position != appendLimit) {
+            appendLimit = position;
+            signalCapacity();
+        }
     }
 
     void read(JournalReadRequest request) {

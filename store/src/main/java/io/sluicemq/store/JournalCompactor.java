@@ -1,23 +1,29 @@
 package io.sluicemq.store;
 
+import static java.util.Objects.requireNonNull;
+
 import io.sluicemq.base.LogEvent;
 import io.sluicemq.store.disk.Disk;
-import io.sluicemq.store.disk.DiskFile;
 import java.io.IOException;
-import java.lang.foreign.Arena;
 import java.nio.ByteBuffer;
-import java.nio.ByteOrder;
+import java.util.ArrayDeque;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.HashSet;
 import java.util.List;
-import java.util.Objects;
+import java.util.Queue;
 import java.util.Set;
-import java.util.stream.IntStream;
+import java.util.concurrent.ConcurrentLinkedQueue;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Compacts sparse segments: asks the listener which records are live, copies them to the tail and reports their new
- * positions. Processes one batch at a time, rate-limited, on the housekeeping thread.
+ * Compacts the segments that the {@link CompactionPolicy} selects, on the housekeeping thread. It asks the listener for
+ * their live records, measures those, copies them to the tail in <em>slices</em> of one sync each, and reports the new
+ * positions in <em>batches</em>. It reads only live records.
+ *
+ * <p>The pace follows the writers: each byte that they append allows {@value #PACE_FACTOR} bytes of copies, in addition to
+ * a minimum rate. Four fifths of a segment that is written meanwhile are therefore survivors. If compaction falls behind
+ * that pace, the writers wait for their fifth of each sync.
  *
  * <p>Invariant: from before a batch's first copy is claimed until the listener has applied the batch, {@code unapplied}
  * is at or below all its new positions. Recovery replays from there, because a concurrent checkpoint may miss the
@@ -25,19 +31,21 @@ import org.jspecify.annotations.Nullable;
  */
 final class JournalCompactor {
 
-    private static final int BATCH_BYTES = 256 << 10;
-    private static final int BATCH_RECORDS = 1024;
-    /** Scanning is cheaper than copying and syncing, so its rate limit is higher by this factor. */
-    private static final int SCAN_FACTOR = 16;
+    private static final int PACE_FACTOR = 4;
+    /** Limits the heap that the positions of a batch take here and in the listener. */
+    private static final int BATCH_RECORDS = 32_768;
+    /** Slow reads must delay neither the next spare segment nor waiting writers for longer than this. */
+    private static final long MAX_STEP_NANOS = 20_000_000;
+    /** At the minimum rate, a slice holds the copies of this much time. */
+    private static final long SLICE_NANOS = 100_000_000;
     private static final long RETRY_NANOS = 10_000_000;
-
     private static final long UNREADABLE_RETRY_NANOS = 60_000_000_000L;
 
     /** On a full disk, dense segments leave this fraction of a segment for acknowledgements. */
     private static final int RESERVE_DIVISOR = 16;
 
     private enum Phase {
-        SELECT, SCAN, AWAIT_CANDIDATES, COPY, SYNC, AWAIT_APPLIED
+        SELECT, SEARCH, MEASURE, COPY, SYNC, APPLY
     }
 
     private final Journal journal;
@@ -48,33 +56,45 @@ final class JournalCompactor {
     private final CompactionListener listener;
     private final Runnable wake;
     private final CompactionPolicy policy;
+    private final int sliceBytes;
     private final RecordReservation claim = new RecordReservation();
     private volatile long unapplied = Long.MAX_VALUE;
+    private final Queue<Runnable> requests = new ConcurrentLinkedQueue<>();
+    private final List<Runnable> requestsOfCycle = new ArrayList<>();
 
     private Phase phase = Phase.SELECT;
-    private long notBefore;
-    private long retryAt = Long.MIN_VALUE;
     private final Set<JournalSegment> unreadable = new HashSet<>();
     private long unreadableRetryAt;
-    private @Nullable JournalSegment segment;
-    private @Nullable DiskFile file;
-    private @Nullable SegmentScanner scanner;
-    /** Owns the scanner's buffer while it holds a large record, for which the heap has no budget. */
-    private @Nullable Arena arena;
-    /** The complete payloads of the candidates. */
-    private final List<ByteBuffer> payloads = new ArrayList<>();
-    /** Whether the segment's last record has been read. */
-    private boolean sealed;
-    private @Nullable CompactionRecordBatch candidates;
-    private int copied;
+    private boolean diskExhausted;
+
+    private List<JournalSegment> selection = List.of();
+    private @Nullable LiveRecordSearch search;
+    private final ArrayDeque<JournalSegment> toMeasure = new ArrayDeque<>();
+    private final ArrayDeque<JournalSegment> toCopy = new ArrayDeque<>();
+    /** The selected segments that their measurement has shown to be too dense. */
+    private final Set<JournalSegment> passedOver = new HashSet<>();
+    /** Reads the first segment of the phase, whose records below {@link #cursor} are done. */
+    private @Nullable LiveRecordReader reader;
+    private long cursor;
+    private long measuredBytes;
+    private long retainedAtMeasure;
+
     private long[] from = {};
     private long[] to = {};
     private int[] payloadBytes = {};
     private int moveCount;
-    private long copiesEnd;
+    /** Whether the batch must be reported after the next sync. */
+    private boolean batchComplete;
+    private long syncPosition;
     private @Nullable RecordRelocations moves;
-    private boolean diskExhausted;
-    private int batchBytes;
+    private long retryAt = Long.MIN_VALUE;
+    private @Nullable JournalSegment spareAtFailure;
+
+    /** The bytes that the pace allows; negative after a record that exceeded them. */
+    private long credit;
+    private long creditNanos;
+    /** The end of the journal at {@link #creditNanos}, plus the copies since then. */
+    private long creditPosition;
 
     JournalCompactor(Journal journal, Disk disk, ActiveSegmentList segments, JournalTail tail, JournalOptions options,
             CompactionListener listener, Runnable wake) {
@@ -86,6 +106,10 @@ final class JournalCompactor {
         this.listener = listener;
         this.wake = wake;
         this.policy = new CompactionPolicy(segments, options);
+        this.sliceBytes = (int) Math.min(options.segmentBytes() / 2,
+                (long) options.bufferBytes() * Math.max(1, options.buffers() / 4));
+        this.creditNanos = journal.nanoTime();
+        this.creditPosition = tail.claimedEnd();
     }
 
     /** The lowest position of a copy not yet applied, or {@link Long#MAX_VALUE}. Thread-safe. */
@@ -93,8 +117,14 @@ final class JournalCompactor {
         return unapplied;
     }
 
-    boolean isCompacting(JournalSegment other) {
-        return segment == other;
+    /** See {@link Journal#compactAll}. Thread-safe. */
+    void compactAll(Runnable onDone) {
+        requests.add(onDone);
+        wake.run();
+    }
+
+    boolean isCompacting(JournalSegment segment) {
+        return toMeasure.contains(segment) || toCopy.contains(segment);
     }
 
     /**
@@ -102,110 +132,64 @@ final class JournalCompactor {
      *
      * @param noMoreSegments whether the next segment cannot be allocated
      */
-    long step(long now, long replayStart, boolean noMoreSegments) throws IOException {
+    long step(long now, long replayStart, boolean noMoreSegments) {
         diskExhausted = noMoreSegments;
         try {
-            return advance(now, replayStart);
+            return switch (phase) {
+                case SELECT -> select(now, replayStart);
+                case SEARCH -> search().isComplete() ? enter(Phase.MEASURE) : JournalWorkerScheduler.UNTIL_WOKEN;
+                case MEASURE -> measure(now);
+                case COPY -> copy(now);
+                case SYNC -> awaitSync();
+                case APPLY -> awaitApplied();
+            };
         } catch (IOException e) {
             // Only reads fail here. One unreadable segment must stop neither the broker nor the compaction of others.
-            journal.warn(LogEvent.COMPACTION_FAILED, "Compaction skipped unreadable segment " + segment().fileName(),
-                    e);
+            JournalSegment segment = (phase == Phase.MEASURE ? toMeasure : toCopy).remove();
+            journal.limitAppends(Long.MAX_VALUE);
+            journal.warn(LogEvent.COMPACTION_FAILED, "Compaction skipped unreadable segment " + segment.fileName(), e);
             journal.onReadFailed(e);
-            unreadable.add(segment());
+            unreadable.add(segment);
             unreadableRetryAt = now + UNREADABLE_RETRY_NANOS;
-            return finishSegment(now);
+            closeReader();
+            return 0;
         }
     }
 
-    /** The segment that is being compacted, in every phase after its selection. */
-    private JournalSegment segment() {
-        return Objects.requireNonNull(segment);
+    private long enter(Phase next) {
+        phase = next;
+        return 0;
     }
 
-    private long advance(long now, long replayStart) throws IOException {
-        switch (phase) {
-            case SELECT -> {
-                return selectSegment(now, replayStart);
-            }
-            case SCAN -> {
-                return scan(segment(), Objects.requireNonNull(scanner), now);
-            }
-            case AWAIT_CANDIDATES -> {
-                CompactionRecordBatch batch = Objects.requireNonNull(candidates);
-                if (!batch.isComplete()) {
-                    return JournalWorkerScheduler.UNTIL_WOKEN;
-                }
-                if (keptBytes(batch) > capacityBytes() && !policy.isSparse(segment())) {
-                    candidates = null;
-                    return finishSegment(now);
-                }
-                startCopying(batch.size());
-                return 0;
-            }
-            case COPY -> {
-                return copy(Objects.requireNonNull(candidates), now);
-            }
-            case SYNC -> {
-                if (!journal.syncForHousekeeper(copiesEnd)) {
-                    return JournalWorkerScheduler.UNTIL_WOKEN;
-                }
-                moves = new RecordRelocations(from, to, payloadBytes, moveCount, wake);
-                phase = Phase.AWAIT_APPLIED;
-                listener.onMoved(moves);
-                return 0;
-            }
-            case AWAIT_APPLIED -> {
-                if (!Objects.requireNonNull(moves).isApplied()) {
-                    return JournalWorkerScheduler.UNTIL_WOKEN;
-                }
-                for (int i = 0; i < moveCount; i++) {
-                    JournalSegment target = Objects.requireNonNull(segments.find(to[i]));
-                    target.retainedAfterCopy = target.retainedBytes();
-                }
-                unapplied = Long.MAX_VALUE;
-                moves = null;
-                phase = Phase.SCAN;
-                return 0;
-            }
-        }
-        throw new AssertionError(phase);
+    private LiveRecordSearch search() {
+        return requireNonNull(search);
     }
 
-    private long selectSegment(long now, long replayStart) throws IOException {
-        if (now < notBefore) {
-            return notBefore - now;
-        }
+    private long select(long now, long replayStart) {
         if (now >= unreadableRetryAt) {
             unreadable.forEach(each -> each.rescanRequested = true);
             unreadable.clear();
         }
-        segment = policy.select(replayStart, journal.isShortOfSpace(), capacityBytes());
-        if (segment == null) {
+        while (requests.poll() instanceof Runnable request) {
+            requestsOfCycle.add(request);
+            policy.beginFullCycle(replayStart);
+        }
+        List<JournalSegment> next = policy.select(replayStart, journal.isShortOfSpace(), capacityBytes());
+        if (next.isEmpty() || !policy.isInFullCycle()) {
+            requestsOfCycle.forEach(Runnable::run);
+            requestsOfCycle.clear();
+        }
+        if (next.isEmpty()) {
+            addCredit(now);
+            credit = Math.min(credit, minSliceBytes()); // an idle compactor is not behind
             return unreadable.isEmpty() ? JournalWorkerScheduler.UNTIL_WOKEN : unreadableRetryAt - now;
         }
-        file = disk.openReadOnly(segment.fileName());
-        scanner = new SegmentScanner(file, segment, journal.journalId(), segment.firstRecord());
-        scanner.setAllocator(this::allocateWindow);
-        sealed = false;
-        phase = Phase.SCAN;
+        selection = next;
+        toMeasure.addAll(next);
+        search = new LiveRecordSearch(next, wake);
+        phase = Phase.SEARCH;
+        listener.findLive(search);
         return 0;
-    }
-
-    @SuppressWarnings("MustBeClosedChecker") // the arena is closed by the next allocation or with the segment
-    private ByteBuffer allocateWindow(int bytes) {
-        freeWindow();
-        if (bytes <= SegmentScanner.WINDOW_BYTES) {
-            return ByteBuffer.allocate(bytes);
-        }
-        arena = Arena.ofShared();
-        return arena.allocate(bytes).asByteBuffer();
-    }
-
-    private void freeWindow() {
-        if (arena != null) {
-            arena.close();
-            arena = null;
-        }
     }
 
     private long capacityBytes() {
@@ -215,152 +199,219 @@ final class JournalCompactor {
                 : Long.MAX_VALUE;
     }
 
-    private long keptBytes(CompactionRecordBatch batch) {
-        return IntStream.range(0, batch.size())
-                .filter(batch::isKept)
-                .mapToLong(i -> JournalRecordFormat.recordBytes(
-                        JournalRecordFormat.MOVED_PREFIX_BYTES + payloads.get(i).limit()))
-                .sum();
+    private LiveRecordReader reader(JournalSegment segment) throws IOException {
+        if (reader == null) {
+            reader = new LiveRecordReader(disk.openReadOnly(segment.fileName()), segment, journal.journalId());
+        }
+        return reader;
     }
 
-    private long scan(JournalSegment segment, SegmentScanner scanner, long now) throws IOException {
-        if (segment.retainedRecords() == 0 || sealed) {
-            return finishSegment(now);
-        }
-        if (now < notBefore) {
-            return notBefore - now;
-        }
-        List<CompactionRecordBatch.Candidate> batch = new ArrayList<>();
-        payloads.clear();
-        int bytes = 0;
-        SegmentScanner.ScanResult found = SegmentScanner.ScanResult.RECORD;
-        while (bytes < BATCH_BYTES && batch.size() < BATCH_RECORDS) {
-            found = scanner.next();
-            if (found != SegmentScanner.ScanResult.RECORD) {
-                break;
+    private void closeReader() {
+        cursor = 0;
+        measuredBytes = 0;
+        if (reader instanceof LiveRecordReader open) {
+            reader = null;
+            try {
+                open.close();
+            } catch (IOException e) {
+                journal.warn(LogEvent.FILE_NOT_CLOSED, "Failed to close a compacted journal segment", e);
             }
-            bytes += scanner.payloadBytes() + JournalRecordFormat.HEADER_BYTES;
-            addCandidate(scanner, batch);
-        }
-        // The scanner must not be advanced past the seal.
-        sealed = found == SegmentScanner.ScanResult.SEAL;
-        if (found == SegmentScanner.ScanResult.NONE) {
-            CorruptJournalException corruption = new CorruptJournalException(
-                    disk.location(), segment.fileName(), scanner.position() - segment.start, "invalid record");
-            journal.warn(LogEvent.COMPACTION_FAILED, "Compaction skipped corrupt data", corruption);
-            journal.onReadFailed(corruption);
-            sealed = !scanner.skipCorrupt();
-        }
-        notBefore = now + nanosFor(bytes) / SCAN_FACTOR;
-        if (!batch.isEmpty()) {
-            candidates = new CompactionRecordBatch(batch, wake);
-            phase = Phase.AWAIT_CANDIDATES;
-            listener.selectLive(candidates);
-            return 0;
-        }
-        return sealed ? finishSegment(now) : 0;
-    }
-
-    private void addCandidate(SegmentScanner scanner, List<CompactionRecordBatch.Candidate> batch) {
-        int type = scanner.type();
-        ByteBuffer payload = scanner.payload();
-        if (type == JournalRecordFormat.MOVED) {
-            RelocatedRecord moved = RelocatedRecord.decode(payload);
-            type = moved.type();
-            payload = moved.payload();
-        }
-        if (type <= JournalRecordFormat.MAX_USER_TYPE) {
-            int bytes = Math.min(payload.remaining(), SegmentScanner.WINDOW_BYTES);
-            ByteBuffer copy = ByteBuffer.allocate(bytes).order(ByteOrder.LITTLE_ENDIAN).put(0, payload, 0, bytes);
-            batch.add(new CompactionRecordBatch.Candidate(scanner.position(), type, copy));
-            // A large record ends the batch, so it stays in the scanner's buffer until it is copied.
-            payloads.add(bytes < payload.remaining() ? payload : copy);
         }
     }
 
-    private long finishSegment(long now) throws IOException {
-        policy.onScanned(segment());
-        close();
-        notBefore = Math.max(notBefore, now);
-        phase = Phase.SELECT;
+    /** Adds up the real sizes of a segment's live records, because they may show that copying would gain nothing. */
+    private long measure(long now) throws IOException {
+        JournalSegment segment = toMeasure.peek();
+        if (segment == null) {
+            return enter(Phase.COPY);
+        }
+        retainedAtMeasure = cursor == 0 ? segment.retainedBytes() : retainedAtMeasure;
+        for (long at = nextLive(segment); at != LiveRecordSearch.NONE; at = nextLive(segment)) {
+            int bytes = reader(segment).payloadBytes(at);
+            measuredBytes += bytes == LiveRecordReader.INVALID ? 0 : policy.copyCostBytes(bytes);
+            cursor = at + JournalRecordFormat.ALIGNMENT;
+            if (journal.nanoTime() - now > MAX_STEP_NANOS) {
+                return 0;
+            }
+        }
+        segment.measurement = new JournalSegment.Measurement(retainedAtMeasure, measuredBytes);
+        if (policy.isWorthCompacting(segment)) {
+            toCopy.add(segment);
+        } else {
+            passedOver.add(segment);
+        }
+        toMeasure.remove();
+        closeReader();
         return 0;
     }
 
-    private void startCopying(int size) {
-        from = new long[size];
-        to = new long[size];
-        payloadBytes = new int[size];
-        moveCount = 0;
-        copied = 0;
-        phase = Phase.COPY;
+    private long nextLive(JournalSegment segment) {
+        return segment.retainedRecords() == 0 ? LiveRecordSearch.NONE : search().next(segment, cursor);
     }
 
-    private long copy(CompactionRecordBatch batch, long now) {
-        if (now < retryAt) {
+    private long minSliceBytes() {
+        return Math.clamp((long) (options.compactionBytesPerSecond() * (SLICE_NANOS / 1e9)), 1, sliceBytes);
+    }
+
+    private void addCredit(long now) {
+        long end = tail.claimedEnd();
+        double earned = (now - creditNanos) / 1e9 * options.compactionBytesPerSecond()
+                + (double) PACE_FACTOR * (end - creditPosition);
+        credit = (long) Math.min(credit + earned, 2.0 * options.segmentBytes());
+        creditNanos = now;
+        creditPosition = end;
+    }
+
+    /** Appends one slice. */
+    private long copy(long now) throws IOException {
+        if (toCopy.isEmpty()) {
+            return moveCount > 0 ? endSlice(0, true) : finishSelection();
+        }
+        if (now < retryAt && tail.spare() == spareAtFailure) {
             return retryAt - now; // a failed claim wakes this thread; avoid a busy loop
         }
-        for (; copied < batch.size(); copied++) {
-            if (!batch.isKept(copied)) {
+        retryAt = Long.MIN_VALUE;
+        addCredit(now);
+        boolean unpaced = policy.isInFullCycle() || journal.isShortOfSpace();
+        if (credit <= 0 && !unpaced) {
+            journal.limitAppends(Long.MAX_VALUE);
+            // The writers earn credit without an event, and must not get far ahead of the copies.
+            return Math.min(RETRY_NANOS, 1 + (long) (-credit * 1e9 / options.compactionBytesPerSecond()));
+        }
+        long allowed = unpaced ? sliceBytes : Math.clamp(credit, minSliceBytes(), sliceBytes);
+        long copied = 0;
+        while (copied < allowed && moveCount < BATCH_RECORDS && toCopy.peek() instanceof JournalSegment segment) {
+            long at = nextLive(segment);
+            if (at == LiveRecordSearch.NONE) {
+                toCopy.remove();
+                closeReader();
                 continue;
             }
-            if (moveCount == 0) {
-                unapplied = tail.claimedEnd();
+            int bytes = copyRecord(segment, at);
+            if (bytes == JournalClient.NO_CAPACITY) {
+                return awaitCapacity(now, copied);
             }
-            CompactionRecordBatch.Candidate record = batch.get(copied);
-            int length = JournalRecordFormat.MOVED_PREFIX_BYTES + payloads.get(copied).limit();
-            int bytes = JournalRecordFormat.recordBytes(length);
-            JournalSegment last = tail.lastSegment();
-            long position = journal.claim(bytes, claim, ClaimPriority.RESERVED);
-            if (position == JournalClient.NO_CAPACITY) {
-                journal.wakeWriter();
-                retryAt = now + RETRY_NANOS;
-                return RETRY_NANOS;
+            copied += bytes;
+            if (journal.nanoTime() - now > MAX_STEP_NANOS) {
+                return endSlice(copied, false);
             }
-            ByteBuffer target = claim.payload(length);
-            RelocatedRecord.encodePrefix(target, record.position(), record.type());
-            target.put(payloads.get(copied).duplicate().clear());
-            claim.complete(length, JournalRecordFormat.MOVED, journal.synced(), journal.journalId());
-            from[moveCount] = record.position();
-            to[moveCount] = position;
-            payloadBytes[moveCount++] = payloads.get(copied).limit();
-            copiesEnd = position + bytes;
-            countCopy(last, position, bytes);
-            batchBytes += bytes;
         }
-        candidates = null;
-        if (moveCount == 0) {
-            phase = Phase.SCAN;
+        return endSlice(copied, toCopy.isEmpty() || moveCount == BATCH_RECORDS);
+    }
+
+    /** Returns the size of the copy, which is 0 if the record stays, or {@link JournalClient#NO_CAPACITY}. */
+    private int copyRecord(JournalSegment segment, long at) throws IOException {
+        RelocatedRecord record = reader(segment).read(at);
+        if (record == null) {
+            CorruptJournalException corruption = journal.corruptionAt(at, "invalid record");
+            journal.warn(LogEvent.COMPACTION_FAILED, "Compaction skipped corrupt data", corruption);
+            journal.limitAppends(Long.MAX_VALUE); // the listener may block
+            journal.onReadFailed(corruption);
+        }
+        if (record == null || !listener.prepareMove(at, record.type(), record.payload())) {
+            cursor = at + JournalRecordFormat.ALIGNMENT;
             return 0;
         }
+        ByteBuffer payload = record.payload().clear();
+        int length = JournalRecordFormat.MOVED_PREFIX_BYTES + payload.limit();
+        int bytes = JournalRecordFormat.recordBytes(length);
+        if (bytes > capacityBytes() && !policy.mayUseReserve(segment)) {
+            cursor = segment.end;
+            return 0;
+        }
+        if (moveCount == 0) {
+            unapplied = tail.claimedEnd();
+        }
+        long position = journal.claim(bytes, claim, ClaimPriority.RESERVED);
+        if (position == JournalClient.NO_CAPACITY) {
+            unapplied = moveCount == 0 ? Long.MAX_VALUE : unapplied;
+            return (int) JournalClient.NO_CAPACITY;
+        }
+        ByteBuffer target = claim.payload(length);
+        RelocatedRecord.encodePrefix(target, at, record.type());
+        target.put(payload);
+        claim.complete(length, JournalRecordFormat.MOVED, journal.synced(), journal.journalId());
+        addMove(at, position, payload.limit());
+        segment.compacted = true;
+        requireNonNull(segments.find(position)).hasCopies = true;
+        syncPosition = position + bytes;
+        cursor = at + JournalRecordFormat.ALIGNMENT;
+        credit = Math.max(credit - bytes, -bytes - minSliceBytes());
+        creditPosition += bytes;
+        return bytes;
+    }
+
+    private void addMove(long original, long copy, int bytes) {
+        if (moveCount == from.length) {
+            int capacity = Math.max(64, 2 * moveCount);
+            from = Arrays.copyOf(from, capacity);
+            to = Arrays.copyOf(to, capacity);
+            payloadBytes = Arrays.copyOf(payloadBytes, capacity);
+        }
+        from[moveCount] = original;
+        to[moveCount] = copy;
+        payloadBytes[moveCount++] = bytes;
+    }
+
+    /** A sync frees the append buffers. Otherwise a segment is missing, and applying the batch may free one. */
+    private long awaitCapacity(long now, long copied) {
+        long end = tail.claimedEnd();
+        if (copied > 0 || journal.written() < end) {
+            syncPosition = end;
+            return endSlice(copied, false);
+        }
+        journal.limitAppends(Long.MAX_VALUE);
         journal.wakeWriter();
-        notBefore += nanosFor(batchBytes);
-        batchBytes = 0;
-        phase = Phase.SYNC;
+        retryAt = now + RETRY_NANOS;
+        spareAtFailure = tail.spare();
+        return moveCount > 0 && diskExhausted ? endSlice(0, true) : RETRY_NANOS;
+    }
+
+    private long endSlice(long copied, boolean endsBatch) {
+        batchComplete = endsBatch && moveCount > 0;
+        // The writers wait for their turn to write, but never for slow reads.
+        boolean readsAreSlow = journal.nanoTime() - creditNanos > MAX_STEP_NANOS && copied < sliceBytes / 8;
+        boolean isBehind = credit >= sliceBytes && !diskExhausted && !endsBatch && !readsAreSlow;
+        journal.limitAppends(isBehind ? tail.claimedEnd() + copied / PACE_FACTOR : Long.MAX_VALUE);
+        journal.wakeWriter();
+        return enter(Phase.SYNC);
+    }
+
+    private long awaitSync() {
+        if (!journal.syncForHousekeeper(syncPosition)) {
+            return JournalWorkerScheduler.UNTIL_WOKEN;
+        }
+        if (!batchComplete) {
+            return enter(Phase.COPY);
+        }
+        moves = new RecordRelocations(from, to, payloadBytes, moveCount, wake);
+        phase = Phase.APPLY;
+        listener.onMoved(moves);
         return 0;
     }
 
-    /** A copy that starts a new segment also uses up the end of the previous one, which was too small for it. */
-    private void countCopy(JournalSegment previous, long position, int bytes) {
-        JournalSegment target = Objects.requireNonNull(segments.find(position));
-        segment().compacted = true;
-        target.copiedBytes.addAndGet(bytes);
-        if (target != previous && previous.copiedBytes.get() > 0) {
-            previous.copiedBytes.addAndGet(bytes);
+    private long awaitApplied() {
+        if (!requireNonNull(moves).isApplied()) {
+            return JournalWorkerScheduler.UNTIL_WOKEN;
         }
+        unapplied = Long.MAX_VALUE;
+        moves = null;
+        moveCount = 0;
+        from = new long[0];
+        to = new long[0];
+        payloadBytes = new int[0];
+        return enter(Phase.COPY);
     }
 
-    private long nanosFor(int bytes) {
-        return (long) (bytes * 1e9 / options.compactionBytesPerSecond());
+    private long finishSelection() {
+        journal.limitAppends(Long.MAX_VALUE);
+        selection.stream().filter(each -> !passedOver.contains(each)).forEach(policy::onVisited);
+        passedOver.clear();
+        search = null;
+        return enter(Phase.SELECT);
     }
 
-    void close() throws IOException {
-        if (file != null) {
-            file.close();
-            file = null;
-        }
-        segment = null;
-        scanner = null;
-        payloads.clear();
-        freeWindow();
+    void close() {
+        closeReader();
     }
 }

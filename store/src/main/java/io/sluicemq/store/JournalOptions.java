@@ -13,8 +13,8 @@ package io.sluicemq.store;
  * @param readsPerLoop maximum read batches in flight per event loop
  * @param readBatchBytes maximum payload bytes per read batch; a single record may exceed it
  * @param readAheadBytes size of the read-ahead buffer
- * @param compactionThreshold live fraction below which a segment is compacted; 0 disables compaction
- * @param compactionBytesPerSecond maximum copy rate; scanning may be 16 times faster
+ * @param compactionThreshold live fraction below which a segment is compacted without waiting for a cycle; 0 disables compaction
+ * @param compactionBytesPerSecond the copy rate of compaction while nothing else is appended
  * @param maxBytes maximum total size of all segments, including the spare; 0 for no limit
  */
 public record JournalOptions(

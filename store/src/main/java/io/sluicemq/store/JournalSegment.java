@@ -21,17 +21,22 @@ final class JournalSegment {
     /** Whether compaction has copied records out of the segment. Housekeeping thread only. */
     boolean compacted;
 
+    /** Whether this process has copied records into the segment. Housekeeping thread only. */
+    boolean hasCopies;
+
     /** Whether the segment only renews the reserve of a full journal. Housekeeping thread only. */
     boolean isReserve;
     /** The bytes at the end that the next record did not fit; 0 for a recovered segment. */
     volatile long unusedEndBytes;
-    /** The space that compaction used in this segment. */
-    final AtomicLong copiedBytes = new AtomicLong();
 
-    /** The retained bytes after the last copy into this segment. */
-    volatile long retainedAfterCopy;
+    /** The space that copies of the live records would take, and the retained bytes when compaction measured it. */
+    record Measurement(long retainedBytes, long copyCostBytes) {
+        static final Measurement NONE = new Measurement(0, 0);
+    }
 
-    /** See {@link Journal#onMovable}. Cleared only between scans. */
+    volatile Measurement measurement = Measurement.NONE;
+
+    /** See {@link Journal#onMovable}. Cleared only between searches. */
     volatile boolean rescanRequested;
 
     /**

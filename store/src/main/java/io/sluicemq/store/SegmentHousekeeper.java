@@ -105,7 +105,7 @@ final class SegmentHousekeeper implements JournalWorkerScheduler.Step {
         }
     }
 
-    private long compact(long now) throws IOException {
+    private long compact(long now) {
         if (compactor == null) {
             return JournalWorkerScheduler.UNTIL_WOKEN;
         }

@@ -364,14 +364,10 @@ class CompactionCrashIT {
         }
 
         @Override
-        public void selectLive(CompactionRecordBatch candidates) {
+        public void findLive(LiveRecordSearch search) {
             journal.loop.execute(() -> {
-                for (int i = 0; i < candidates.size(); i++) {
-                    if (records.containsKey(candidates.get(i).position())) {
-                        candidates.keep(i);
-                    }
-                }
-                candidates.complete();
+                records.keySet().forEach(search::add);
+                search.complete();
             });
         }
 

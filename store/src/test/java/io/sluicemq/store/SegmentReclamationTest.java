@@ -83,14 +83,10 @@ class SegmentReclamationTest {
         }
 
         @Override
-        public void selectLive(CompactionRecordBatch candidates) {
+        public void findLive(LiveRecordSearch search) {
             journal.loop.execute(() -> {
-                for (int i = 0; i < candidates.size(); i++) {
-                    if (records.containsKey(candidates.get(i).position())) {
-                        candidates.keep(i);
-                    }
-                }
-                candidates.complete();
+                records.keySet().forEach(search::add);
+                search.complete();
             });
         }
 
@@ -256,7 +252,7 @@ class SegmentReclamationTest {
 
     /** Each record fills over half of a segment, so copying it gains nothing. */
     @Test
-    void shouldStopCompactingAFullJournalThatCannotShrink() throws IOException {
+    void shouldNotCompactAFullJournalThatCannotShrink() throws IOException {
         RecordOwner owner = open(BUDGET);
         owner.start();
         while (owner.journal.journal.state().kind() == JournalState.Kind.OPEN) {
@@ -266,7 +262,7 @@ class SegmentReclamationTest {
 
         checkpointRepeatedly(owner);
 
-        assertThat(owner.movesSeen).isBetween(1, owner.records.size());
+        assertThat(owner.movesSeen).isZero();
         check(owner);
     }
 

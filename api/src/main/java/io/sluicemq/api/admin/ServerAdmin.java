@@ -80,6 +80,11 @@ public interface ServerAdmin {
      */
     ReloadView reload(AdminCaller caller);
 
+    /** Starts to reclaim all unused space of the journal, unless an earlier request is still running. */
+    CompactionView compactJournal(AdminCaller caller);
+
+    CompactionView journalCompaction();
+
     /** Removes the overrides of an address pattern, and returns whether it had any. */
     boolean clearAddressLimits(AdminCaller caller, String match);
 

@@ -1,29 +1,29 @@
 package io.sluicemq.broker.checkpoint;
 
-import static java.util.Objects.requireNonNull;
-
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.broker.eventloop.LoopContext;
 import io.sluicemq.broker.journal.JournalRecordType;
 import io.sluicemq.broker.journal.MessageRecord;
 import io.sluicemq.broker.queue.Queue;
-import io.sluicemq.broker.queue.index.BlockContents;
 import io.sluicemq.broker.queue.index.StoredIndex;
 import io.sluicemq.broker.recovery.CheckpointChunkType;
 import io.sluicemq.store.ChunkIndex;
 import io.sluicemq.store.CompactionListener;
-import io.sluicemq.store.CompactionRecordBatch;
+import io.sluicemq.store.LiveRecordSearch;
 import io.sluicemq.store.RecordRelocations;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.Collection;
 import java.util.HashMap;
-import java.util.HashSet;
+import java.util.Iterator;
 import java.util.List;
 import java.util.Map;
-import java.util.Set;
+import java.util.Objects;
+import java.util.function.BiConsumer;
 import java.util.function.Consumer;
 import java.util.function.LongConsumer;
 import org.agrona.collections.Long2LongHashMap;
@@ -31,7 +31,8 @@ import org.agrona.collections.LongHashSet;
 
 /**
  * Tells journal compaction which records are live and points queues at the copies. Called on a journal thread; the work
- * runs on the queues' loops, and the state is owned by the first loop.
+ * runs on the queues' loops. The state is owned by the first loop, except that the journal thread prepares the moves of a
+ * batch while no loop works for compaction.
  *
  * <p>An in-flight commit may refer to a message's old position, so each checkpoint includes the moves of the last two
  * checkpoint intervals.
@@ -41,14 +42,22 @@ public final class CompactionHandler implements CompactionListener {
 
     private static final long MISSING = -1;
     private static final int MOVE_BYTES = 2 * Long.BYTES;
+    private static final int QUEUES_PER_TASK = 256;
+
+    /** What one loop has found in a search. The first loop reads it once all loops are done. */
+    private record LoopResult(LongHashSet holders, LongHashSet unreadable) {}
 
     private final LoopContext[] contexts;
     private final Loop home;
     private Long2LongHashMap recent = new Long2LongHashMap(MISSING);
     private Long2LongHashMap previous = new Long2LongHashMap(MISSING);
-    /** The queues named by the records being compacted. */
-    private Set<Long> queueIds = Set.of();
-    /** The live chunks among those records, by position. */
+    /** The queues for which the last search found a record. */
+    private LongHashSet holders = new LongHashSet();
+    /** The queues whose index the last search could not read. */
+    private LongHashSet unreadable = new LongHashSet();
+    /** The queues named by the records of the current batch. */
+    private LongHashSet queueIds = new LongHashSet();
+    /** The chunks of the current batch, by position. */
     private final Map<Long, ChunkIndex.Chunk> chunks = new HashMap<>();
     private int pendingLoops;
 
@@ -58,81 +67,91 @@ public final class CompactionHandler implements CompactionListener {
     }
 
     @Override
-    public void selectLive(CompactionRecordBatch candidates) {
-        home.execute(() -> findLive(candidates));
+    public void findLive(LiveRecordSearch search) {
+        holders = new LongHashSet();
+        unreadable = new LongHashSet();
+        chunks.clear();
+        queueIds = new LongHashSet();
+        chunkIndex().findLive(search);
+        home.execute(() -> {
+            pendingLoops = contexts.length;
+            List<LoopResult> results = new ArrayList<>();
+            Runnable complete = () -> {
+                for (LoopResult each : results) {
+                    holders.addAll(each.holders);
+                    unreadable.addAll(each.unreadable);
+                }
+                search.complete();
+            };
+            for (LoopContext context : contexts) {
+                LoopResult result = new LoopResult(new LongHashSet(), new LongHashSet());
+                results.add(result);
+                home.send(context.loop(), () -> forEachQueue(context, List.copyOf(context.queues().all()).iterator(),
+                        (queue, steps) -> findLive(search, result, queue, steps), new ArrayDeque<>(), complete));
+            }
+        });
     }
 
-    private void findLive(CompactionRecordBatch candidates) {
-        // Candidate positions by queue id.
-        Map<Long, LongHashSet> byQueue = new HashMap<>();
-        Long2LongHashMap indexes = new Long2LongHashMap(MISSING);
-        long lowest = Long.MAX_VALUE;
-        long highest = Long.MIN_VALUE;
-        chunks.clear();
-        for (int i = 0; i < candidates.size(); i++) {
-            CompactionRecordBatch.Candidate candidate = candidates.get(i);
-            if (candidate.type() == JournalRecordType.CHUNK
-                    && chunkIndex().findLive(candidate.position(),
-                            candidate.payload()) instanceof ChunkIndex.Chunk live) {
-                chunks.put(candidate.position(), live);
-                candidates.keep(i);
+    private static void findLive(LiveRecordSearch search, LoopResult result, Queue queue,
+            Collection<Consumer<Runnable>> steps) {
+        LongConsumer found = position -> {
+            result.holders.add(queue.id());
+            search.add(position);
+        };
+        queue.persistence().findPositions(search.lowest(), search.highest(), search::covers, found);
+        for (StoredIndex stored : queue.persistence().storedIndexes()) {
+            steps.add(next -> stored.findPositions(search.lowest(), search.highest(), search::covers, found,
+                    succeeded -> {
+                        if (!succeeded) {
+                            result.unreadable.add(queue.id());
+                        }
+                        // Entries may have been loaded before the search began.
+                        queue.persistence().findPositions(search.lowest(), search.highest(), search::covers, found);
+                        next.run();
+                    }));
+        }
+    }
+
+    @Override
+    public boolean prepareMove(long position, int type, ByteBuffer payload) {
+        if (type == JournalRecordType.CHUNK) {
+            ChunkIndex.Chunk chunk = chunkIndex().findLive(position, payload);
+            if (chunk != null) {
+                chunks.put(position, chunk);
             }
-            if (candidate.type() != JournalRecordType.MESSAGE
-                    && candidate.type() != JournalRecordType.BODY
-                    && candidate.type() != JournalRecordType.PAGED
-                    && candidate.type() != JournalRecordType.INDEX_BLOCK) {
-                continue;
+            return chunk != null;
+        }
+        if (type != JournalRecordType.MESSAGE && type != JournalRecordType.BODY && type != JournalRecordType.PAGED) {
+            return false;
+        }
+        int count = MessageRecord.queueCount(payload);
+        boolean held = false;
+        for (int i = 0; i < count; i++) {
+            long id = MessageRecord.queueId(payload, i);
+            if (unreadable.contains(id)) {
+                return false; // a record moves for all of its queues or for none
             }
-            indexes.put(candidate.position(), i);
-            lowest = Math.min(lowest, candidate.position());
-            highest = Math.max(highest, candidate.position());
-            ByteBuffer payload = candidate.payload();
-            if (candidate.type() == JournalRecordType.INDEX_BLOCK) {
-                byQueue.computeIfAbsent(BlockContents.queueId(payload), id -> new LongHashSet())
-                        .add(candidate.position());
-                continue;
-            }
-            for (int q = 0; q < MessageRecord.queueCount(payload); q++) {
-                byQueue.computeIfAbsent(MessageRecord.queueId(payload, q), id -> new LongHashSet())
-                        .add(candidate.position());
+            held |= holders.contains(id);
+        }
+        for (int i = 0; held && i < count; i++) {
+            queueIds.add(MessageRecord.queueId(payload, i));
+        }
+        return held;
+    }
+
+    /** Visits a loop's queues in several tasks, and then runs the steps that the visits have added. */
+    private void forEachQueue(LoopContext context, Iterator<Queue> queues,
+            BiConsumer<Queue, Collection<Consumer<Runnable>>> visit, ArrayDeque<Consumer<Runnable>> steps,
+            Runnable afterAllLoops) {
+        for (int i = 0; i < QUEUES_PER_TASK && queues.hasNext(); i++) {
+            if (context.queues().find(queues.next().id()) instanceof Queue queue) { // it may have been deleted
+                visit.accept(queue, steps);
             }
         }
-        queueIds = new HashSet<>(byQueue.keySet());
-        pendingLoops = contexts.length;
-        long from = lowest;
-        long to = highest;
-        LongConsumer keep = position -> candidates.keep((int) indexes.get(position));
-        // A record moves for all of its queues or for none, so it stays if one of them cannot read its index.
-        List<Long> unmovable = new ArrayList<>();
-        Runnable complete = () -> {
-            for (Long id : unmovable) {
-                requireNonNull(byQueue.get(id)).forEachLong(position -> candidates.skip((int) indexes.get(position)));
-                queueIds.remove(id); // otherwise the moves of the other queues would wait for its index
-            }
-            candidates.complete();
-        };
-        for (LoopContext context : contexts) {
-            home.send(context.loop(), () -> {
-                ArrayDeque<Consumer<Runnable>> searches = new ArrayDeque<>();
-                byQueue.forEach((id, positions) -> {
-                    Queue queue = context.queues().find(id);
-                    if (queue == null) {
-                        return;
-                    }
-                    queue.persistence().findPositions(from, to, positions::contains, keep);
-                    for (StoredIndex stored : queue.persistence().storedIndexes()) {
-                        searches.add(next -> stored.findPositions(from, to, positions::contains, keep, succeeded -> {
-                            if (!succeeded) {
-                                context.loop().send(home, () -> unmovable.add(id));
-                            }
-                            // Entries may have been loaded before the search began.
-                            queue.persistence().findPositions(from, to, positions::contains, keep);
-                            next.run();
-                        }));
-                    }
-                });
-                runInTurn(context.loop(), searches, complete);
-            });
+        if (queues.hasNext()) {
+            context.loop().execute(() -> forEachQueue(context, queues, visit, steps, afterAllLoops));
+        } else {
+            runInTurn(context.loop(), steps, afterAllLoops);
         }
     }
 
@@ -190,21 +209,19 @@ public final class CompactionHandler implements CompactionListener {
             lowest = Math.min(lowest, moves.from(i));
             highest = Math.max(highest, moves.from(i));
         }
-        Set<Long> ids = queueIds;
+        long[] ids = queueIds.stream().mapToLong(Long::longValue).toArray();
+        queueIds = new LongHashSet();
         pendingLoops = contexts.length;
         long from = lowest;
         long to = highest;
         for (LoopContext context : contexts) {
             home.send(context.loop(), () -> {
-                ArrayDeque<Consumer<Runnable>> stored = new ArrayDeque<>();
-                for (Long id : ids) {
-                    Queue queue = context.queues().find(id);
-                    if (queue != null) {
-                        queue.persistence().move(from, to, newPositions::get, context.storage().journal()::moved);
-                        queue.persistence().storedIndexes().forEach(each -> stored.add(each::completeMove));
-                    }
-                }
-                runInTurn(context.loop(), stored, moves::markApplied);
+                List<Queue> named =
+                        Arrays.stream(ids).mapToObj(context.queues()::find).filter(Objects::nonNull).toList();
+                forEachQueue(context, named.iterator(), (queue, steps) -> {
+                    queue.persistence().move(from, to, newPositions::get, context.storage().journal()::moved);
+                    queue.persistence().storedIndexes().forEach(each -> steps.add(each::completeMove));
+                }, new ArrayDeque<>(), moves::markApplied);
             });
         }
     }

@@ -32,6 +32,7 @@ import io.sluicemq.broker.admin.BlockingEpisodeRecorder;
 import io.sluicemq.broker.admin.notification.EventPublisher;
 import io.sluicemq.broker.checkpoint.CheckpointCoordinator;
 import io.sluicemq.broker.checkpoint.CompactionHandler;
+import io.sluicemq.broker.checkpoint.RequestedCompaction;
 import io.sluicemq.broker.eventloop.BatchedLoopQuery;
 import io.sluicemq.broker.eventloop.CrossLoopCallback;
 import io.sluicemq.broker.eventloop.LoopContext;
@@ -100,6 +101,7 @@ public final class BrokerEngine implements LinkBroker {
     private final UUID secret;
     private final String brokerId;
     private final CheckpointCoordinator checkpoints;
+    private final RequestedCompaction requestedCompaction;
     private final DiskShareMonitor diskShares;
 
     public BrokerEngine(BrokerConfig config, List<? extends Loop> loops, RecoveredBrokerState store) {
@@ -153,6 +155,7 @@ public final class BrokerEngine implements LinkBroker {
         }
         CompactionHandler compaction = new CompactionHandler(contexts);
         this.checkpoints = new CheckpointCoordinator(contexts, hosts.values(), store.journal(), compaction);
+        this.requestedCompaction = new RequestedCompaction(store.journal(), checkpoints);
         recover(store, new MulticastAccountRecovery(store.journal(), config), compaction);
     }
 
@@ -385,6 +388,10 @@ public final class BrokerEngine implements LinkBroker {
 
     private static void startExtensions(VirtualHost host) {
         host.home().loop().execute(() -> host.extensions().forEach(HostExtension::onRecovered));
+    }
+
+    public RequestedCompaction requestedCompaction() {
+        return requestedCompaction;
     }
 
     /** Starts a checkpoint ahead of its schedule. Sessions may continue. */

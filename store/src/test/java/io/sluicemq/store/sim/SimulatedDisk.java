@@ -45,6 +45,7 @@ public final class SimulatedDisk implements Disk {
     private long capacityBytes = Long.MAX_VALUE;
     private long syncs;
     private long writes;
+    private long readBytes;
     private long failSyncAt = Long.MAX_VALUE;
     private long failWriteAt = Long.MAX_VALUE;
     private boolean failReads;
@@ -115,6 +116,10 @@ public final class SimulatedDisk implements Disk {
 
     public synchronized long syncs() {
         return syncs;
+    }
+
+    public synchronized long readBytes() {
+        return readBytes;
     }
 
     public synchronized long usedBytes() {
@@ -327,6 +332,7 @@ public final class SimulatedDisk implements Disk {
                 int count = (int) Math.max(0, Math.min(target.remaining(), content.seen.length - offset));
                 target.put(corruptNextRead ? new byte[content.seen.length] : content.seen, (int) offset, count);
                 corruptNextRead = false;
+                readBytes += count;
                 int end = (int) offset + count;
                 content.unreadable.stream().filter(at -> at >= offset && at < end)
                         .forEach(at -> target.put(target.position() - (end - at), UNREADABLE_BYTE));

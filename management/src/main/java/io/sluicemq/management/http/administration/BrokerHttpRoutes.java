@@ -30,7 +30,7 @@ import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.node.ArrayNode;
 import tools.jackson.databind.node.ObjectNode;
 
-/** HTTP routes for broker statistics and virtual hosts. */
+/** HTTP routes for broker statistics, virtual hosts and the compaction of the journal. */
 public record BrokerHttpRoutes(BrokerAdmin broker, BrokerSnapshotCache snapshots, ServerAdmin server) {
 
     public List<HttpRoute> routes() {
@@ -44,7 +44,13 @@ public record BrokerHttpRoutes(BrokerAdmin broker, BrokerSnapshotCache snapshots
                         "optional `description`, `tags`, `default_queue_type` and `shards`",
                         this::putVirtualHost),
                 HttpRoute.delete("/api/vhosts/{vhost}", AdminRole.ADMINISTRATOR,
-                        "Deletes a virtual host with its messages and permissions", this::deleteVirtualHost));
+                        "Deletes a virtual host with its messages and permissions", this::deleteVirtualHost),
+                HttpRoute.get("/api/journal/compaction", AdminRole.ADMINISTRATOR,
+                        "The progress of the latest requested compaction",
+                        _ -> ApiResponse.of(RecordJson.write(server.journalCompaction()))),
+                HttpRoute.post("/api/journal/compaction", AdminRole.ADMINISTRATOR,
+                        "Starts to reclaim all unused space of the journal", "empty",
+                        call -> ApiResponse.of(RecordJson.write(server.compactJournal(call.actor())))));
     }
 
     // ---- statistics

@@ -32,7 +32,8 @@ public final class ShardRules {
     /** The first constant that matches a route's method and path, without {@code /api/} and parameter names, applies. */
     private enum Rule {
         /** The process that the client has asked answers. */
-        PROCESS("GET (cluster|cluster/.*|internal/.*)|POST internal/topology/.*|[A-Z]+ (shards/.*|vhosts/_/move)"),
+        PROCESS("GET (cluster|cluster/.*|internal/.*)|POST internal/topology/.*"
+                + "|[A-Z]+ (shards/.*|vhosts/_/move|journal/compaction)"),
         /** A change of the users or settings, which the catalog shard makes. */
         CATALOG("(PUT|POST|DELETE) ((users|groups|[a-z-]*permissions|user-limits|[a-z-]*policies|address-settings"
                 + "|parameters|definitions|internal/users)(/.*)?|vhosts/_)|DELETE vhost-limits/.*"),
