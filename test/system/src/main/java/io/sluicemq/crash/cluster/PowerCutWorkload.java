@@ -32,6 +32,8 @@ final class PowerCutWorkload implements AutoCloseable {
               - {name: %s, queues: [%<s], forward: always, urls: [%s], user: guest, password: guest,
                  max-retry-interval: 200ms}
             """;
+    private static final String PAGING =
+            "address-settings: [{match: paged, max-size-messages: 10, address-full-policy: page}]\n";
     private static final int PAUSE_MILLIS = 100;
 
     /** A lost message stays lost, whereas one that the previous connection still holds soon returns. */
@@ -50,7 +52,7 @@ final class PowerCutWorkload implements AutoCloseable {
         void run(Connection connection) throws IOException, TimeoutException, InterruptedException;
     }
 
-    /** Adds the links to the configurations, so it must precede the start of the brokers. */
+    /** Adds its settings to the configurations, so it must precede the start of the brokers. */
     PowerCutWorkload(ClusterProcesses cluster) throws IOException {
         this.cluster = cluster;
         Map<String, HistoryClient.Factory> clients = HistoryClients.withoutFailover("/");
@@ -58,6 +60,7 @@ final class PowerCutWorkload implements AutoCloseable {
         clients.keySet().retainAll(List.of("amqp091", "amqp10", "activemq6-xa"));
         this.history = new HistoryWorkload(cluster, new HistoryWorkload.Profile("/", clients, 60, Integer.MAX_VALUE));
         for (String node : cluster.nodes) {
+            Files.writeString(cluster.config(node), PAGING, StandardOpenOption.APPEND);
             addBridge(node, "outbound", List.of(cluster.port(ClusterProcesses.REMOTE)));
         }
         addBridge(ClusterProcesses.REMOTE, "inbound", cluster.ports());
@@ -155,7 +158,7 @@ final class PowerCutWorkload implements AutoCloseable {
     /** Keeps enough transient messages in a queue that some are paged out. No ledger applies to them. */
     private static void pageOut(Connection connection) throws IOException, TimeoutException {
         try (Channel channel = connection.createChannel()) {
-            for (int i = channel.queueDeclarePassive("paged").getMessageCount(); i < RotatingBacklog.LENGTH; i++) {
+            for (int i = channel.queueDeclarePassive("paged").getMessageCount(); i < 500; i++) {
                 channel.basicPublish("", "paged", null, new byte[VerifiableBody.MIN_BYTES]);
             }
         }
