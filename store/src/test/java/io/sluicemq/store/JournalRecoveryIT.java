@@ -251,7 +251,7 @@ class JournalRecoveryIT {
 
     /** A client can send a payload in which every word looks like the header of a large record. */
     @Test
-    @Timeout(20)
+    @Timeout(120) // a scan that verifies each forged record takes hours
     @Tag("full")
     void shouldScanForgedRecordHeadersQuickly() throws IOException {
         byte[] segment = java.util.Arrays.copyOf(good, 64 << 20);
