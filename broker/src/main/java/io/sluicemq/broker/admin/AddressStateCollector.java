@@ -19,13 +19,11 @@ import io.sluicemq.broker.resource.capacity.BlockedProducerGate;
 import io.sluicemq.broker.resource.capacity.CapacityAccount;
 import io.sluicemq.broker.resource.capacity.CapacityRequest;
 import io.sluicemq.broker.routing.Divert;
-import io.sluicemq.broker.routing.RoutingTable;
 import io.sluicemq.broker.session.SessionRegistry;
 import io.sluicemq.broker.settings.AddressFullPolicy;
 import io.sluicemq.broker.settings.AddressLimits;
 import java.util.ArrayList;
 import java.util.Collection;
-import java.util.Collections;
 import java.util.Comparator;
 import java.util.HashMap;
 import java.util.IdentityHashMap;
@@ -54,16 +52,6 @@ public record AddressStateCollector(
     /** At this fraction of a limit, most messages no longer fit. */
     private static final double FULL_RATIO = 0.95;
 
-    /** Selects addresses; a null virtual host or name matches all. */
-    public record AddressFilter(@Nullable String virtualHost, @Nullable String name, boolean blockedOnly) {
-
-        boolean includes(CapacityAccount account) {
-            return (virtualHost == null || virtualHost.equals(account.virtualHost()))
-                    && (name == null || name.equals(account.name()))
-                    && (!blockedOnly || account.hasWaiters());
-        }
-    }
-
     private record QueueSample(Queue queue, List<ConsumerSample> consumers) {
 
         static QueueSample of(Queue queue) {
@@ -80,17 +68,22 @@ public record AddressStateCollector(
         }
     }
 
-    public CompletableFuture<List<AddressView>> collect(AddressFilter filter) {
+    /** Returns the state of the selected addresses; a null virtual host or name matches all. */
+    public CompletableFuture<List<AddressView>> collect(@Nullable String virtualHost, @Nullable String name,
+            boolean blockedOnly) {
+        Predicate<CapacityAccount> filter =
+                account -> (virtualHost == null || virtualHost.equals(account.virtualHost()))
+                        && (name == null || name.equals(account.name())) && (!blockedOnly || account.hasWaiters());
         List<CompletableFuture<List<AccountSample>>> parts = new ArrayList<>();
-        parts.add(filter.name() != null
-                ? named(filter.name(), filter)
+        parts.add(name != null
+                ? named(name, filter)
                 : BatchedLoopQuery.concat(contexts, context -> BatchedLoopQuery.queryAll(
                         context.loop(), () -> context.queues().all(), BatchedLoopQuery.QUEUES,
                         queue -> queue.kind().visibility() == QueueKind.Visibility.HIDDEN
                                 ? null
                                 : queueAccount(queue, filter))));
         for (VirtualHost host : hosts.values()) {
-            parts.add(aggregateAccounts(host, filter::includes));
+            parts.add(aggregateAccounts(host, filter));
         }
         return BatchedLoopQuery.concat(parts).thenCompose(this::resample);
     }
@@ -106,27 +99,26 @@ public record AddressStateCollector(
         if (account.kind() != CapacityAccount.Kind.QUEUE) {
             found = aggregateAccounts(host, () -> List.of(account));
         } else if (queue != null) {
-            found = named(queue, new AddressFilter(null, null, false));
+            found = named(queue, _ -> true);
         } else {
             found = CompletableFuture.completedFuture(List.of());
         }
-        List<AddressView> states = new ArrayList<>();
-        return found.thenCompose(samples -> withRates
-                ? resample(samples)
-                : resampleFrom(samples, 0, states).thenApply(_ -> states));
+        return found
+                .thenCompose(samples -> withRates ? resample(samples) : resampleFrom(samples, 0, new ArrayList<>()));
     }
 
     /** Takes the second sample after the interval, in batches to bound the work per loop iteration. */
     private CompletableFuture<List<AddressView>> resample(List<AccountSample> samples) {
-        List<AddressView> results = new ArrayList<>(samples.size());
-        return afterSampleInterval(contexts[0].loop())
-                .thenCompose(ignored -> resampleFrom(samples, 0, results))
-                .thenApply(ignored -> Collections.unmodifiableList(results));
+        Loop loop = contexts[0].loop();
+        return BatchedLoopQuery
+                .<Void>start(loop, later -> loop.schedule(SAMPLE_INTERVAL_NANOS, () -> later.complete(null)))
+                .thenCompose(_ -> resampleFrom(samples, 0, new ArrayList<>(samples.size())));
     }
 
-    private CompletableFuture<Void> resampleFrom(List<AccountSample> samples, int from, List<AddressView> results) {
+    private CompletableFuture<List<AddressView>> resampleFrom(List<AccountSample> samples, int from,
+            List<AddressView> results) {
         if (from == samples.size()) {
-            return CompletableFuture.completedFuture(null);
+            return CompletableFuture.completedFuture(results);
         }
         List<AccountSample> part = samples.subList(from, Math.min(samples.size(), from + BatchedQueueQuery.BATCH_SIZE));
         return compare(part)
@@ -234,8 +226,8 @@ public record AddressStateCollector(
 
     // ---- accounts
 
-    /** Samples the queue with the filter's name in each virtual host. */
-    private CompletableFuture<List<AccountSample>> named(String name, AddressFilter filter) {
+    /** Samples the queue with this name in each virtual host. */
+    private CompletableFuture<List<AccountSample>> named(String name, Predicate<CapacityAccount> filter) {
         return BatchedLoopQuery.concat(List.copyOf(hosts.values()).stream()
                 .map(host -> host.table().queue(name))
                 .filter(Objects::nonNull)
@@ -243,24 +235,15 @@ public record AddressStateCollector(
                 .toList());
     }
 
-    private static CompletableFuture<List<AccountSample>> named(QueueProxy proxy, AddressFilter filter) {
+    private static CompletableFuture<List<AccountSample>> named(QueueProxy proxy, Predicate<CapacityAccount> filter) {
         return BatchedLoopQuery.query(
                 proxy.home().loop(), List.of(proxy.queue()), BatchedLoopQuery.QUEUES,
                 queue -> queueAccount(queue, filter));
     }
 
     /** Returns null if the queue is filtered out or deleted. */
-    private static @Nullable AccountSample queueAccount(Queue queue, AddressFilter filter) {
-        return queue.isRemoved() || !filter.includes(queue.account()) ? null : AccountSample.of(queue);
-    }
-
-    /** A sample of an exchange's or virtual host's account. */
-    private record AggregateAccountSample(CapacityAccount account, List<CapacityRequest> tickets, long nowNanos,
-            @Nullable Set<String> bound) {
-
-        AccountSample with(List<QueueSample> queues) {
-            return new AccountSample(account, tickets, queues, nowNanos);
-        }
+    private static @Nullable AccountSample queueAccount(Queue queue, Predicate<CapacityAccount> filter) {
+        return queue.isRemoved() || !filter.test(queue.account()) ? null : AccountSample.of(queue);
     }
 
     /** Samples the exchange and virtual host accounts, each with its largest queues. */
@@ -271,33 +254,23 @@ public record AddressStateCollector(
 
     private CompletableFuture<List<AccountSample>> aggregateAccounts(
             VirtualHost host, Supplier<List<CapacityAccount>> accounts) {
-        return BatchedLoopQuery.query(host.home().loop(), () -> {
+        return BatchedLoopQuery.query(host.home().loop(), () -> accounts.get().stream().map(account -> {
+            List<CapacityRequest> tickets = account.gate().tickets();
             long now = host.home().loop().nanoTime();
-            return accounts.get().stream()
-                    .map(account -> new AggregateAccountSample(account, account.gate().tickets(), now,
-                            account.kind().isMulticast() ? host.boundQueues(account) : null))
-                    .toList();
-        }).thenCompose(others -> BatchedLoopQuery.concat(others.stream()
-                .map(each -> largestQueues(host, each).thenApply(queues -> List.of(each.with(queues))))
-                .toList()));
+            return largestQueues(host, account.kind().isMulticast() ? host.boundQueues(account) : null)
+                    .thenApply(queues -> List.of(new AccountSample(account, tickets, queues, now)));
+        }).toList()).thenCompose(BatchedLoopQuery::concat);
     }
 
-    private CompletableFuture<List<QueueSample>> largestQueues(
-            VirtualHost host, AggregateAccountSample other) {
-        int max = other.bound() == null ? MAX_QUEUES_PER_HOST : MAX_QUEUES_PER_EXCHANGE;
-        Map<LoopContext, List<Queue>> bound = new IdentityHashMap<>();
-        if (other.bound() != null) {
-            RoutingTable<QueueProxy> table = host.table();
-            for (String name : other.bound()) {
-                QueueProxy proxy = table.queue(name);
-                if (proxy != null) {
-                    bound.computeIfAbsent(proxy.home(), home -> new ArrayList<>()).add(proxy.queue());
-                }
-            }
-        }
+    /** @param names null for all queues of the virtual host */
+    private CompletableFuture<List<QueueSample>> largestQueues(VirtualHost host, @Nullable Set<String> names) {
+        int max = names == null ? MAX_QUEUES_PER_HOST : MAX_QUEUES_PER_EXCHANGE;
+        Map<Loop, List<Queue>> bound = Objects.requireNonNullElse(names, Set.<String>of()).stream()
+                .map(host.table()::queue).filter(Objects::nonNull).map(QueueProxy::queue)
+                .collect(Collectors.groupingBy(Queue::loop));
         return BatchedLoopQuery.concat(contexts, context -> {
             Collection<Queue> queues =
-                    other.bound() == null ? context.queues().all() : bound.getOrDefault(context, List.of());
+                    names == null ? context.queues().all() : bound.getOrDefault(context.loop(), List.of());
             PriorityQueue<Queue> largest =
                     new PriorityQueue<>(Comparator.comparingLong((Queue each) -> each.account().usedBytes()));
             return BatchedLoopQuery.queryAll(context.loop(), () -> queues, BatchedLoopQuery.QUEUES, queue -> {
@@ -317,13 +290,11 @@ public record AddressStateCollector(
     }
 
     private CompletableFuture<Map<QueueSample, QueueUsage>> compare(List<AccountSample> samples) {
-        Map<Loop, Set<QueueSample>> byLoop = new IdentityHashMap<>();
-        samples.forEach(sample -> sample.queues().forEach(queue -> byLoop
-                .computeIfAbsent(queue.queue().loop(), loop -> Collections.newSetFromMap(new IdentityHashMap<>()))
-                .add(queue)));
+        Map<Loop, List<QueueSample>> byLoop = samples.stream().flatMap(sample -> sample.queues().stream())
+                .collect(Collectors.groupingBy(each -> each.queue().loop()));
         List<CompletableFuture<List<Map.Entry<QueueSample, QueueUsage>>>> parts = new ArrayList<>();
         byLoop.forEach((loop, queues) -> parts.add(BatchedLoopQuery.query(
-                loop, List.copyOf(queues), BatchedLoopQuery.QUEUES,
+                loop, queues, BatchedLoopQuery.QUEUES,
                 before -> Map.entry(before, compare(before)))));
         return BatchedLoopQuery.concat(parts).thenApply(all -> {
             Map<QueueSample, QueueUsage> states = new IdentityHashMap<>();
@@ -405,11 +376,5 @@ public record AddressStateCollector(
         return host != null && host.table().queue(queue.name()) instanceof QueueProxy proxy
                 ? AdminViewMapper.info(host.name(), proxy).describeSubscription()
                 : null;
-    }
-
-    private static CompletableFuture<Void> afterSampleInterval(Loop loop) {
-        CompletableFuture<Void> later = new CompletableFuture<>();
-        loop.execute(() -> loop.schedule(SAMPLE_INTERVAL_NANOS, () -> later.complete(null)));
-        return later;
     }
 }

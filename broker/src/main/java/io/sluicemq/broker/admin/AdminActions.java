@@ -103,13 +103,6 @@ public record AdminActions(Broker engine, List<? extends Loop> loops, AdminMessa
             return alarm;
         }
 
-        boolean failIfAlarm() {
-            if (alarm != null) {
-                failed(new BrokerError.Unavailable(alarm));
-            }
-            return alarm != null;
-        }
-
         boolean failIfTooLarge(int bodyBytes) {
             long max = session().producers().maxMessageBytes();
             if (bodyBytes > max) {
@@ -167,7 +160,8 @@ public record AdminActions(Broker engine, List<? extends Loop> loops, AdminMessa
         // Routing applies the alarms to the message. A request fails instead of waiting for them to clear.
         if (action.session().producers().isResourceAlarmActive()
                 && action.session().producers().route(message) instanceof RoutingResult
-                && action.failIfAlarm()) {
+                && action.alarm instanceof String alarm) {
+            action.failed(new BrokerError.Unavailable(alarm));
             return;
         }
         if (action.failIfTooLarge(message.bodyBytes())) {

@@ -136,14 +136,10 @@ public abstract class EngineAdmin implements BrokerAdmin {
         CompletableFuture<List<LoopOverview>> parts = BatchedLoopQuery.onLoops(
                 contexts, context -> LoopOverview.of(context, sessions[context.loop().index()], requestedNanos));
         return parts.thenCombine(contexts[0].alarms().query(), (all, alarm) -> {
-            BrokerCounters counters = BrokerCounters.ZERO;
-            MessageRates rates = MessageRates.NONE;
-            List<LoopView> loops = new ArrayList<>();
-            for (LoopOverview part : all) {
-                counters = counters.plus(part.counters());
-                rates = rates.plus(part.rates());
-                loops.add(part.view());
-            }
+            BrokerCounters counters =
+                    all.stream().map(LoopOverview::counters).reduce(BrokerCounters.ZERO, BrokerCounters::plus);
+            MessageRates rates = all.stream().map(LoopOverview::rates).reduce(MessageRates.NONE, MessageRates::plus);
+            List<LoopView> loops = all.stream().map(LoopOverview::view).toList();
             return new BrokerOverview(
                     counters.values(), rates, counters.messageBytes(), contexts[0].memory().budget().budgetBytes(),
                     alarm, loops);
@@ -324,8 +320,7 @@ public abstract class EngineAdmin implements BrokerAdmin {
     @Override
     public CompletableFuture<List<AddressView>> addresses(
             @Nullable String virtualHost, @Nullable String name, boolean blockedOnly) {
-        return addresses.collect(
-                new AddressStateCollector.AddressFilter(virtualHost, name, blockedOnly));
+        return addresses.collect(virtualHost, name, blockedOnly);
     }
 
     @Override

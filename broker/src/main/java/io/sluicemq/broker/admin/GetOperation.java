@@ -44,7 +44,12 @@ final class GetOperation {
     }
 
     void next() {
-        action.session().consumers().get(queue, false, Callback.<@Nullable Delivery>of(this::onDelivery, this::fail));
+        if (action.isDone()) {
+            release();
+        } else {
+            action.session().consumers().get(queue, false,
+                    Callback.<@Nullable Delivery>of(this::onDelivery, this::fail));
+        }
     }
 
     private void fail(BrokerError error) {
@@ -74,17 +79,9 @@ final class GetOperation {
         bytes += message.memoryBytes();
         delivery.releaseMessage();
         if (action.isDone() || taken.size() < max && bytes < BrowseOperation.MAX_BYTES) {
-            action.loop().execute(() -> action.guarded(this::resume)); // yield to other work
+            action.loop().execute(() -> action.guarded(this::next)); // yield to other work
         } else {
             handOver();
-        }
-    }
-
-    private void resume() {
-        if (action.isDone()) {
-            release();
-        } else {
-            next();
         }
     }
 

@@ -23,7 +23,6 @@ import io.sluicemq.broker.resource.memory.MemoryBudget;
 import io.sluicemq.broker.session.SessionRegistry;
 import java.util.ArrayList;
 import java.util.Collection;
-import java.util.IdentityHashMap;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Locale;
@@ -34,6 +33,7 @@ import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Supplier;
+import java.util.stream.Collectors;
 
 /** Collects a metrics snapshot, reading each value on its own loop. Immutable; may be called from any thread. */
 record MetricsCollector(Collection<VirtualHost> hosts, LoopContext[] contexts, SessionRegistry[] sessions) {
@@ -85,9 +85,6 @@ record MetricsCollector(Collection<VirtualHost> hosts, LoopContext[] contexts, S
         }
     }
 
-    /** The bytes and messages that one loop's producers have reserved in an account. */
-    private record ReservedCredit(CapacityAccount account, long[] amounts) {}
-
     private record LoopSample(
             BrokerCounters counters, LoopView view, Map<String, ProtocolMetrics> protocols, Map<String, Long> slow,
             long alarmNanos, HistogramData confirmNanos, HistogramData blockedNanos, long creditReservations) {
@@ -114,17 +111,16 @@ record MetricsCollector(Collection<VirtualHost> hosts, LoopContext[] contexts, S
         CompletableFuture<List<QueueSample>> queues = sampleQueues.get();
         CompletableFuture<List<AccountSample>> others = BatchedLoopQuery.concat(
                 List.copyOf(hosts).stream().map(this::aggregateAccounts).toList());
-        CompletableFuture<List<ReservedCredit>> reserved = BatchedLoopQuery.concat(contexts, context -> {
-            CreditRegistry credits = sessions[context.loop().index()].credits();
-            return BatchedLoopQuery.queryAll(context.loop(), credits::accounts, BatchedLoopQuery.QUEUES,
-                    account -> new ReservedCredit(account, credits.reservedIn(account)));
-        });
+        CompletableFuture<List<Map.Entry<CapacityAccount, long[]>>> reserved =
+                BatchedLoopQuery.concat(contexts, context -> {
+                    CreditRegistry credits = sessions[context.loop().index()].credits();
+                    return BatchedLoopQuery.queryAll(context.loop(), credits::accounts, BatchedLoopQuery.QUEUES,
+                            account -> Map.entry(account, credits.reservedIn(account)));
+                });
         return CompletableFuture.allOf(queues, others, reserved, loops)
                 .thenCombine(contexts[0].alarms().query(), (ignored, alarm) -> {
-                    Map<CapacityAccount, long[]> credit = new IdentityHashMap<>();
-                    for (ReservedCredit each : reserved.resultNow()) {
-                        credit.merge(each.account(), each.amounts(), (a, b) -> new long[] {a[0] + b[0], a[1] + b[1]});
-                    }
+                    Map<CapacityAccount, long[]> credit = reserved.resultNow().stream().collect(Collectors.toMap(
+                            Map.Entry::getKey, Map.Entry::getValue, (a, b) -> new long[] {a[0] + b[0], a[1] + b[1]}));
                     List<AddressMetrics> addresses = new ArrayList<>();
                     queues.resultNow().forEach(queue -> queue.account()
                             .ifPresent(sample -> addresses.add(sample.with(credit))));

@@ -8,6 +8,7 @@ import io.sluicemq.api.admin.OperationRejectedException;
 import io.sluicemq.api.message.BodyWriter;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.base.LoopOwned;
+import io.sluicemq.broker.eventloop.BatchedLoopQuery;
 import io.sluicemq.broker.eventloop.LoopStorage;
 import java.nio.ByteBuffer;
 import java.util.concurrent.CompletableFuture;
@@ -34,8 +35,7 @@ final class UploadOperation implements MessageAdmin.BodyUpload, BodyWriter.Liste
 
     @Override
     public CompletableFuture<@Nullable Void> write(byte[] piece) {
-        CompletableFuture<@Nullable Void> result = new CompletableFuture<>();
-        storage.loop().execute(() -> {
+        return BatchedLoopQuery.<@Nullable Void>start(storage.loop(), result -> {
             written = result;
             if (failure != null) {
                 onFailed(failure);
@@ -43,7 +43,6 @@ final class UploadOperation implements MessageAdmin.BodyUpload, BodyWriter.Liste
                 onWritable();
             }
         });
-        return result;
     }
 
     @Override

@@ -10,6 +10,7 @@ import io.sluicemq.base.LogRateLimiter;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.base.OneShotTimer;
+import io.sluicemq.broker.eventloop.BatchedLoopQuery;
 import io.sluicemq.broker.eventloop.LoopContext;
 import io.sluicemq.broker.host.VirtualHost;
 import io.sluicemq.broker.queue.Queue;
@@ -188,16 +189,12 @@ public final class CheckpointCoordinator {
         reclaimTimer.start(Math.max(DISK_FULL_DELAY_NANOS, wait), this::reclaimSpace);
     }
 
-    private boolean isFull() {
-        return journal.state().kind() == JournalState.Kind.FULL;
-    }
-
     private void reclaimSpace() {
         if (current != null || journal.state().isFinal()) {
             return; // rechecked when the current checkpoint commits
         }
         long freed = journal.bytesAwaitingCheckpoint();
-        long threshold = isFull() ? 1 : Math.max(1, lastBytes * GROWTH_FACTOR);
+        long threshold = journal.state().kind() == JournalState.Kind.FULL ? 1 : Math.max(1, lastBytes * GROWTH_FACTOR);
         // Deleting a segment needs two checkpoints at different positions.
         if (freed >= threshold && (journal.end() != last || contexts[0].storage().journal().appendPadding())) {
             begin();
@@ -219,8 +216,7 @@ public final class CheckpointCoordinator {
 
     /** Writes a checkpoint at a new position, and fails if it was not written. May be called from any thread. */
     public CompletableFuture<Void> checkpoint() {
-        CompletableFuture<Void> done = new CompletableFuture<>();
-        home.execute(() -> {
+        return BatchedLoopQuery.start(home, done -> {
             contexts[0].storage().journal().appendPadding(); // the last checkpoint may be at the end of the journal
             checkpointNow(() -> {
                 if (lastFailed || journal.state().isFinal()) {
@@ -230,7 +226,6 @@ public final class CheckpointCoordinator {
                 }
             });
         });
-        return done;
     }
 
     private void begin() {
@@ -313,21 +308,19 @@ public final class CheckpointCoordinator {
             return;
         }
         LoopContext context = contexts[index];
-        home.send(context.loop(), () -> new QueueCollector(context, index).run());
+        home.send(context.loop(), () -> new QueueCollector(context).run());
     }
 
     /** Snapshots one loop's queues over several iterations. Owned by that loop. */
     private final class QueueCollector implements Runnable {
 
         private final LoopContext context;
-        private final int index;
         private final Deque<Queue> remaining;
         private final ByteBuffer buffer = chunk(CHUNK_BYTES);
         private @Nullable QueueSnapshot snapshot;
 
-        QueueCollector(LoopContext context, int index) {
+        QueueCollector(LoopContext context) {
             this.context = context;
-            this.index = index;
             this.remaining = new ArrayDeque<>(context.queues().withDeleted());
         }
 
@@ -361,7 +354,7 @@ public final class CheckpointCoordinator {
             context.loop().send(home, () -> {
                 chunks.forEach(CheckpointCoordinator.this::append);
                 if (done) {
-                    collectQueues(index + 1);
+                    collectQueues(context.loop().index() + 1);
                 } else {
                     home.send(context.loop(), () -> context.loop().execute(this));
                 }

@@ -21,6 +21,7 @@ import java.util.Collection;
 import java.util.HashMap;
 import java.util.Iterator;
 import java.util.List;
+import java.util.LongSummaryStatistics;
 import java.util.Map;
 import java.util.Objects;
 import java.util.function.BiConsumer;
@@ -197,8 +198,7 @@ public final class CompactionHandler implements CompactionListener {
 
     private void apply(RecordRelocations moves) {
         Long2LongHashMap newPositions = new Long2LongHashMap(MISSING);
-        long lowest = Long.MAX_VALUE;
-        long highest = Long.MIN_VALUE;
+        LongSummaryStatistics range = new LongSummaryStatistics();
         for (int i = 0; i < moves.size(); i++) {
             if (chunks.remove(moves.from(i)) instanceof ChunkIndex.Chunk chunk) {
                 chunkIndex().move(chunk, moves.to(i));
@@ -206,20 +206,18 @@ public final class CompactionHandler implements CompactionListener {
             }
             newPositions.put(moves.from(i), moves.to(i));
             recent.put(moves.from(i), moves.to(i));
-            lowest = Math.min(lowest, moves.from(i));
-            highest = Math.max(highest, moves.from(i));
+            range.accept(moves.from(i));
         }
         long[] ids = queueIds.stream().mapToLong(Long::longValue).toArray();
         queueIds = new LongHashSet();
         pendingLoops = contexts.length;
-        long from = lowest;
-        long to = highest;
         for (LoopContext context : contexts) {
             home.send(context.loop(), () -> {
                 List<Queue> named =
                         Arrays.stream(ids).mapToObj(context.queues()::find).filter(Objects::nonNull).toList();
                 forEachQueue(context, named.iterator(), (queue, steps) -> {
-                    queue.persistence().move(from, to, newPositions::get, context.storage().journal()::moved);
+                    queue.persistence().move(range.getMin(), range.getMax(), newPositions::get,
+                            context.storage().journal()::moved);
                     queue.persistence().storedIndexes().forEach(each -> steps.add(each::completeMove));
                 }, new ArrayDeque<>(), moves::markApplied);
             });

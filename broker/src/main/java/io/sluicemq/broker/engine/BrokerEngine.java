@@ -244,28 +244,10 @@ public final class BrokerEngine implements LinkBroker {
 
     /** @param worker runs the steps of an import that would delay an event loop */
     public VirtualHostStore virtualHostStore(BackgroundWorker worker) {
-        return new HostMoves(new HostMoves.Engine() {
-            @Override
-            public HostImport newImport(HostImport.Installer installer) {
-                return new HostImport(contexts[0].storage(), contexts[0].memory(), journal, queueIds,
-                        Features.newReplayer(settings().addressSettings()), worker, installer);
-            }
-
-            @Override
-            public CompletableFuture<VirtualHost> install(TopologyRecord.HostPlaced placed, JournalReplayer state) {
-                return BrokerEngine.this.install(placed, state);
-            }
-
-            @Override
-            public CompletableFuture<Void> closeRefusedSessions() {
-                return accessChanged();
-            }
-
-            @Override
-            public CompletableFuture<Void> delete(String name) {
-                return deleteVirtualHost(name);
-            }
-        }, hosts, journal, checkpoints, worker);
+        return new HostMoves(hosts, journal, checkpoints, worker,
+                installer -> new HostImport(contexts[0].storage(), contexts[0].memory(), journal, queueIds,
+                        Features.newReplayer(settings().addressSettings()), worker, installer),
+                this::install, this::accessChanged, this::deleteVirtualHost);
     }
 
     BrokerConfig settings() {
@@ -299,8 +281,7 @@ public final class BrokerEngine implements LinkBroker {
 
     /** A later virtual host with this name must accept the same IDs. The checkpoint prevents their recovery. */
     private CompletableFuture<Void> removeDuplicateIds(String virtualHost) {
-        CompletableFuture<Void> done = new CompletableFuture<>();
-        homeLoop().execute(() -> {
+        return BatchedLoopQuery.start(homeLoop(), done -> {
             if (contexts[0].storage().duplicateIds().removeVirtualHost(virtualHost)) {
                 contexts[0].storage().journal().appendPadding(); // the last checkpoint may be at the end of the journal
                 checkpoints.checkpointNow(() -> done.complete(null));
@@ -308,7 +289,6 @@ public final class BrokerEngine implements LinkBroker {
                 done.complete(null);
             }
         });
-        return done;
     }
 
     /** Completes with whether a size limit can take effect: the host must have had one before, or have no queues. */
@@ -404,13 +384,11 @@ public final class BrokerEngine implements LinkBroker {
      * closed first. The loops may stop once the future completes.
      */
     public CompletableFuture<Void> finalCheckpoint() {
-        CompletableFuture<Void> done = new CompletableFuture<>();
-        contexts[0].loop().execute(() -> afterWaitingWrites(0, () -> {
+        return BatchedLoopQuery.start(homeLoop(), done -> afterWaitingWrites(0, () -> {
             var _ = BatchedLoopQuery.all(hosts.values().stream().filter(host -> !host.freeze().isFrozen())
                     .map(VirtualHost::stopExtensions))
                     .thenRun(() -> homeLoop().execute(() -> checkpoints.checkpointNow(() -> done.complete(null))));
         }));
-        return done;
     }
 
     @Override
@@ -607,8 +585,7 @@ public final class BrokerEngine implements LinkBroker {
      */
     public CompletableFuture<List<AddressView>> addressStates(
             @Nullable String virtualHost, @Nullable String name, boolean blockedOnly) {
-        return new AddressStateCollector(hosts, contexts, sessions).collect(
-                new AddressStateCollector.AddressFilter(virtualHost, name, blockedOnly));
+        return new AddressStateCollector(hosts, contexts, sessions).collect(virtualHost, name, blockedOnly);
     }
 
     /** Runs {@code task} on the first loop once every loop has drained its waiting journal writes. */

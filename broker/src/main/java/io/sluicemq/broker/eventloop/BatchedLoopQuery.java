@@ -7,6 +7,7 @@ import java.util.Collection;
 import java.util.Iterator;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
+import java.util.function.Consumer;
 import java.util.function.Function;
 import java.util.function.Supplier;
 import java.util.stream.Stream;
@@ -24,16 +25,22 @@ public final class BatchedLoopQuery {
 
     private BatchedLoopQuery() {}
 
-    public static <T> CompletableFuture<T> query(Loop loop, Supplier<T> query) {
+    /** Starts work on a loop, and returns the future that the work must complete. */
+    public static <T extends @Nullable Object> CompletableFuture<T> start(Loop loop,
+            Consumer<CompletableFuture<T>> work) {
         CompletableFuture<T> result = new CompletableFuture<>();
-        loop.execute(() -> {
+        loop.execute(() -> work.accept(result));
+        return result;
+    }
+
+    public static <T> CompletableFuture<T> query(Loop loop, Supplier<T> query) {
+        return start(loop, result -> {
             try {
                 result.complete(query.get());
             } catch (RuntimeException | Error e) {
                 result.completeExceptionally(e);
             }
         });
-        return result;
     }
 
     /** Queries items owned by {@code loop} and returns the non-null results in order. */

@@ -18,7 +18,6 @@ import io.sluicemq.broker.resource.memory.InputBudget;
 import io.sluicemq.broker.resource.memory.LoopMemoryTracker;
 import io.sluicemq.broker.settings.AddressFullPolicy;
 import java.util.ArrayDeque;
-import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.Collection;
 import java.util.LinkedHashMap;
@@ -26,6 +25,7 @@ import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import java.util.function.Consumer;
 import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
@@ -167,8 +167,8 @@ public final class AdmissionController {
 
     /** Returns an account at whose gate a request waits, or null. */
     public @Nullable CapacityAccount blockingAccount() {
-        return waitQueues.values().stream().flatMap(queue -> queue.requests().stream())
-                .filter(BlockedRequest::isAtGate).map(BlockedRequest::account).findFirst().orElse(null);
+        return blockedRequests().stream().filter(BlockedRequest::isAtGate).map(BlockedRequest::account).findFirst()
+                .orElse(null);
     }
 
     /** Whether an earlier request with the same key is blocked under one of these {@link AdmissionRequest#orderKeys}. */
@@ -319,9 +319,14 @@ public final class AdmissionController {
 
     void onBlockTimeout(BlockedRequest expired) {
         CapacityAccount account = expired.account();
+        end(expired, request -> request.onBlockTimeout(account, counters));
+    }
+
+    /** Ends a blocked request without admitting it, and then retries its successors. */
+    private void end(BlockedRequest blocked, Consumer<AdmissionRequest> outcome) {
         ArrayDeque<BlockedRequest> ready = new ArrayDeque<>();
-        unblock(expired, ready);
-        expired.request().onBlockTimeout(account);
+        unblock(blocked, ready);
+        outcome.accept(blocked.request());
         ready.forEach(next -> retry(next, null));
     }
 
@@ -341,9 +346,7 @@ public final class AdmissionController {
             switch (request.alwaysBlocks() ? AddressFullPolicy.BLOCK : AdmissionRequest.policy(full)) {
                 case DROP -> request.dropFor(full);
                 case FAIL -> {
-                    counters.increment(Counter.REFUSED_BY_POLICY);
-                    full.recordRejected();
-                    request.onRejected(full.fullError());
+                    request.refuse(full, full.fullError(), counters);
                     return null;
                 }
                 case BLOCK, PAGE, RING -> {
@@ -353,9 +356,7 @@ public final class AdmissionController {
                         }
                         return full;
                     }
-                    counters.increment(Counter.REFUSED_BY_POLICY);
-                    full.recordRejected();
-                    request.onRejected(full.tooLargeError(request.bytesIn(full), request.messagesIn(full)));
+                    request.refuse(full, full.tooLargeError(request.bytesIn(full), request.messagesIn(full)), counters);
                     return null;
                 }
             }
@@ -365,10 +366,9 @@ public final class AdmissionController {
     /** Rejects all blocked requests, reporting a timeout of {@code nanos}. */
     public void rejectBlocked(long nanos) {
         for (BlockedRequest blocked : blockedRequests()) {
-            if (blocked.isAdmitting() || !blockedRequests(blocked.key()).contains(blocked)) {
-                continue;
+            if (!blocked.isAdmitting() && blockedRequests(blocked.key()).contains(blocked)) {
+                reject(blocked, nanos);
             }
-            reject(blocked, nanos);
         }
     }
 
@@ -376,7 +376,7 @@ public final class AdmissionController {
     public boolean reject(Object key, AdmissionRequest request, BrokerError error) {
         for (BlockedRequest blocked : blockedRequests(key)) {
             if (blocked.request() == request && !blocked.isAdmitting()) {
-                reject(blocked, error);
+                end(blocked, each -> each.onRejected(error));
                 return true;
             }
         }
@@ -384,14 +384,8 @@ public final class AdmissionController {
     }
 
     void reject(BlockedRequest blocked, long nanos) {
-        reject(blocked, blocked.timeoutError(nanos));
-    }
-
-    private void reject(BlockedRequest blocked, BrokerError error) {
-        ArrayDeque<BlockedRequest> ready = new ArrayDeque<>();
-        unblock(blocked, ready);
-        blocked.request().onRejected(error);
-        ready.forEach(next -> retry(next, null));
+        BrokerError error = blocked.timeoutError(nanos);
+        end(blocked, request -> request.onRejected(error));
     }
 
     public void deferWith(PublishDeferrer value) {
@@ -419,12 +413,7 @@ public final class AdmissionController {
     }
 
     public void cancel(Object key) {
-        for (BlockedRequest blocked : List.copyOf(blockedRequests(key))) {
-            ArrayDeque<BlockedRequest> ready = new ArrayDeque<>();
-            unblock(blocked, ready);
-            blocked.request().onCancelled();
-            ready.forEach(next -> retry(next, null));
-        }
+        List.copyOf(blockedRequests(key)).forEach(blocked -> end(blocked, AdmissionRequest::onCancelled));
     }
 
     /** The blocked requests with this key, in submission order. */
@@ -434,14 +423,11 @@ public final class AdmissionController {
     }
 
     public List<BlockedRequest> blockedRequests() {
-        List<BlockedRequest> all = new ArrayList<>();
-        waitQueues.values().forEach(waitQueue -> all.addAll(waitQueue.requests()));
-        return all;
+        return waitQueues.values().stream().flatMap(queue -> queue.requests().stream()).toList();
     }
 
     /** Cancels all blocked requests and returns their number. */
     public int close() {
-        int dropped = 0;
         List<BlockedRequest> ended = blockedRequests().stream().filter(each -> !each.isAdmitting()).toList();
         waitQueues.values().forEach(waitQueue -> {
             waitQueue.clear();
@@ -450,10 +436,7 @@ public final class AdmissionController {
         waitQueues.clear();
         // Unblock all requests before running their callbacks, which may re-enter.
         ended.forEach(BlockedRequest::unblock);
-        for (BlockedRequest blocked : ended) {
-            blocked.request().onCancelled();
-            dropped++;
-        }
-        return dropped;
+        ended.forEach(blocked -> blocked.request().onCancelled());
+        return ended.size();
     }
 }

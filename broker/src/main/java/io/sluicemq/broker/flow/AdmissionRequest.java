@@ -3,12 +3,14 @@ package io.sluicemq.broker.flow;
 import static java.util.Objects.requireNonNull;
 
 import io.sluicemq.api.BrokerError;
+import io.sluicemq.api.admin.Counter;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.producer.BlockedReason;
 import io.sluicemq.api.producer.Producer;
 import io.sluicemq.base.Loop;
 import io.sluicemq.broker.eventloop.QueueProxy;
 import io.sluicemq.broker.flow.SessionRateLimits.RatePermit;
+import io.sluicemq.broker.observe.metrics.LoopCounters;
 import io.sluicemq.broker.resource.capacity.CapacityAccount;
 import io.sluicemq.broker.settings.AddressFullPolicy;
 import java.util.Arrays;
@@ -86,10 +88,14 @@ public abstract class AdmissionRequest {
     public abstract long exchangeMessages(CapacityAccount exchange);
 
     /** Bytes of message memory to charge while blocked; 0 if they are charged elsewhere. */
-    public abstract long memoryBytes();
+    public long memoryBytes() {
+        return 0;
+    }
 
     /** The producer to notify when the request blocks, or null. */
-    protected abstract @Nullable Producer producer();
+    protected @Nullable Producer producer() {
+        return null;
+    }
 
     /** Some of the request's messages, or probes with their addresses, from which {@code why} finds the route. */
     protected abstract List<Message> routedMessages();
@@ -128,7 +134,16 @@ public abstract class AdmissionRequest {
     protected abstract void onRejected(BrokerError error);
 
     /** Called when the account's block timeout rejects the request; nothing is reserved. */
-    protected abstract void onBlockTimeout(CapacityAccount account);
+    protected void onBlockTimeout(CapacityAccount account, LoopCounters counters) {
+        refuse(account, account.blockTimeoutError(), counters);
+    }
+
+    /** Counts a rejection by the policy of an account, and reports it. */
+    final void refuse(CapacityAccount full, BrokerError error, LoopCounters counters) {
+        counters.increment(Counter.REFUSED_BY_POLICY);
+        full.recordRejected();
+        onRejected(error);
+    }
 
     /** Called when the submitter closes or cancels the request; nothing is reserved. */
     protected abstract void onCancelled();

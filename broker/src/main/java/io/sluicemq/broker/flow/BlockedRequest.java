@@ -15,6 +15,7 @@ import io.sluicemq.broker.resource.capacity.CapacityRequest;
 import io.sluicemq.broker.settings.AddressLimits;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -376,19 +377,16 @@ public final class BlockedRequest implements CapacityRequest.Requester {
 
     @Override
     public int parkedMessages() {
-        int messages = 0;
-        for (BlockedRequest each : waitQueue.requests()) {
-            messages += waitQueue.first(each) == this ? each.request.reportedMessages() : 0;
-        }
-        return messages;
+        return represented().mapToInt(AdmissionRequest::reportedMessages).sum();
     }
 
     @Override
     public long parkedBytes() {
-        long bytes = 0;
-        for (BlockedRequest each : waitQueue.requests()) {
-            bytes += waitQueue.first(each) == this ? each.request.reportedBytes() : 0;
-        }
-        return bytes;
+        return represented().mapToLong(AdmissionRequest::reportedBytes).sum();
+    }
+
+    /** Returns the requests on whose behalf this one waits. */
+    private Stream<AdmissionRequest> represented() {
+        return waitQueue.requests().stream().filter(each -> waitQueue.first(each) == this).map(BlockedRequest::request);
     }
 }

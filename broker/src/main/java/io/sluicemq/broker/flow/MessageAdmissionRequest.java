@@ -80,14 +80,10 @@ public abstract class MessageAdmissionRequest extends AdmissionRequest {
     /** Attaches the exchange charge to the message and returns which targets have capacity reserved. */
     protected final boolean[] takeReserved() {
         QueueProxy[] targets = targets();
-        boolean[] reserved = new boolean[targets.length];
-        for (int i = 0; i < reserved.length; i++) {
-            reserved[i] = isReserved(i);
-        }
         if (exchange != null && targets.length > 0) {
             message.charge(exchange.charge(message.sizeBytes(), message.memoryBytes(), targets));
         }
-        return reserved;
+        return reserved().clone();
     }
 
     @Override
@@ -120,13 +116,6 @@ public abstract class MessageAdmissionRequest extends AdmissionRequest {
     @Override
     public final long exchangeMessages(CapacityAccount account) {
         return exchange != null && exchange.queuesIn(account, targets()) > 0 ? 1 : 0;
-    }
-
-    @Override
-    protected final void onBlockTimeout(CapacityAccount account) {
-        counters.increment(Counter.REFUSED_BY_POLICY);
-        account.recordRejected();
-        onRejected(account.blockTimeoutError());
     }
 
     @Override

@@ -1,6 +1,5 @@
 package io.sluicemq.broker.flow;
 
-import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.Completion;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
@@ -93,12 +92,7 @@ public final class PublishDeferrer {
 
     void defer(BlockedRequest blocked, List<Message> messages) {
         Set<String> names = messages.stream().map(DeferralQueue::nameFor).collect(Collectors.toSet());
-        Completion ready = new Completion(admission.loop()) {
-            @Override
-            protected void complete(@Nullable BrokerError error) {
-                resubmit(blocked, names);
-            }
-        };
+        Completion ready = Completion.of(admission.loop(), _ -> resubmit(blocked, names));
         for (String name : names) {
             ready.addPending();
             declare.accept(DeferralQueue.spec(name), () -> admission.loop().execute(ready));

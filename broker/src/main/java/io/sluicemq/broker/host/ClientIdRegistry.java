@@ -26,11 +26,6 @@ final class ClientIdRegistry {
     }
 
     void release(String clientId) {
-        int left = requireNonNull(holders.get(clientId)) - 1;
-        if (left <= 0) {
-            holders.remove(clientId);
-        } else {
-            holders.put(clientId, left);
-        }
+        holders.compute(clientId, (_, count) -> requireNonNull(count) <= 1 ? null : count - 1);
     }
 }

@@ -1,14 +1,11 @@
 package io.sluicemq.broker.host;
 
-import io.sluicemq.api.Callback;
 import io.sluicemq.api.topology.DeadLetterSettings;
+import io.sluicemq.api.topology.Ownership;
 import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
 import io.sluicemq.base.LogEvent;
 import io.sluicemq.base.LogRateLimiter;
-import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
-import io.sluicemq.broker.eventloop.CrossLoopCallback;
-import io.sluicemq.broker.settings.options.QueueOptions;
 import java.util.Arrays;
 import java.util.Map;
 import java.util.concurrent.TimeUnit;
@@ -56,19 +53,10 @@ final class DeadLetterQueueCreator {
         if (name == null || host.isDeleted() || host.table().hasDefaultRoute(name)) {
             return;
         }
-        QueueSpec spec = spec(name);
-        QueueOptions options;
-        try {
-            options = QueueOptions.parse(spec, host.name());
-        } catch (QueueOptions.InvalidQueueArgumentException e) {
-            throw new IllegalStateException("invalid dead-letter queue arguments", e);
-        }
-        Loop loop = host.home().loop();
-        host.topology().declareQueue(new BrokerQueueOwner(host, "address-settings"), spec, options,
-                new CrossLoopCallback<>(loop, Callback.of(_ -> {}, error -> LogEvent.DEAD_LETTER_QUEUE_NOT_CREATED.log(
-                        LOG, failures, loop.nanoTime(),
-                        "Failed to create the dead-letter queue or divert target '{}' in virtual host '{}': {}",
-                        name, host.name(), error))));
+        BrokerQueueOwner.declareForSettings(host, spec(name), Ownership.ORDINARY,
+                error -> LogEvent.DEAD_LETTER_QUEUE_NOT_CREATED.log(LOG, failures, host.home().loop().nanoTime(),
+                        "Failed to create the dead-letter queue or divert target '{}' in virtual host '{}': {}", name,
+                        host.name(), error));
     }
 
     /** Creates a queue in a later task, if it is one that the first dead letter creates. Call on any loop. */

@@ -7,6 +7,7 @@ import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.admin.OperationRejectedException;
 import io.sluicemq.base.ConcurrentCounter;
 import io.sluicemq.base.SnapshotRef;
+import io.sluicemq.broker.eventloop.BatchedLoopQuery;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
@@ -69,12 +70,10 @@ public final class HostFreeze {
 
     /** Completes when a frozen host has no users, and fails if it is unfrozen first. */
     public CompletableFuture<Void> whenIdle() {
-        CompletableFuture<Void> idle = new CompletableFuture<>();
-        host.home().loop().execute(() -> {
+        return BatchedLoopQuery.start(host.home().loop(), idle -> {
             awaitingIdle.add(idle);
             checkIdle();
         });
-        return idle;
     }
 
     private void checkIdle() {

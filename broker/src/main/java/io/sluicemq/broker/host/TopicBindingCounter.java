@@ -22,55 +22,42 @@ import org.jspecify.annotations.Nullable;
 @LoopOwned
 final class TopicBindingCounter {
 
-    /** Exists only for queues with topic bindings. */
-    private static final class BindingCounts {
-
-        private long all;
-        /** Keyed by the index of the first covering rule. */
-        private final TreeMap<Integer, Long> byRule = new TreeMap<>();
-
-        void add(int rule, long delta) {
-            all += delta;
-            if (rule != SlowConsumerTopicRules.NO_RULE) {
-                byRule.merge(rule, delta, (before, by) -> before + by == 0 ? null : Long.valueOf(before + by));
-            }
-        }
-    }
-
     private final AddressSettings settings;
-    private final Map<String, BindingCounts> queues = new HashMap<>();
+    /** The counts of each queue that has topic bindings, by the index of the first covering rule or {@code NO_RULE}. */
+    private final Map<String, TreeMap<Integer, Integer>> queues = new HashMap<>();
 
     TopicBindingCounter(AddressSettings settings, RoutingTable<?> table) {
         this.settings = settings;
         for (Exchange<?> exchange : table.exchanges()) {
             if (exchange.type() == ExchangeType.TOPIC) {
-                exchange.bindings().forEach(this::count);
+                exchange.bindings().forEach(binding -> count(binding, 1));
             }
         }
     }
 
-    private void count(Binding binding) {
+    private void count(Binding binding, int delta) {
         if (binding.kind() == Binding.Kind.QUEUE) {
-            queues.computeIfAbsent(binding.destination(), name -> new BindingCounts())
-                    .add(settings.topicRulesOf(binding.destination()).firstCovering(binding.routingKey()), 1);
+            TreeMap<Integer, Integer> counts = queues.computeIfAbsent(binding.destination(), _ -> new TreeMap<>());
+            int rule = settings.topicRulesOf(binding.destination()).firstCovering(binding.routingKey());
+            counts.merge(rule, delta, Integer::sum);
+            counts.remove(rule, 0);
+            if (counts.isEmpty()) {
+                queues.remove(binding.destination());
+            }
         }
     }
 
     /** @param table a table that contains the binding's source exchange */
     void bound(Binding binding, RoutingTable<?> table) {
         if (table.typeOf(binding) == ExchangeType.TOPIC) {
-            count(binding);
+            count(binding, 1);
         }
     }
 
     /** @param before the table before the binding was removed */
     void unbound(Binding binding, RoutingTable<?> before) {
-        BindingCounts counts = queues.get(binding.destination());
-        if (counts != null && binding.kind() == Binding.Kind.QUEUE && before.typeOf(binding) == ExchangeType.TOPIC) {
-            counts.add(settings.topicRulesOf(binding.destination()).firstCovering(binding.routingKey()), -1);
-            if (counts.all == 0) {
-                queues.remove(binding.destination());
-            }
+        if (has(binding.destination()) && before.typeOf(binding) == ExchangeType.TOPIC) {
+            count(binding, -1);
         }
     }
 
@@ -86,9 +73,9 @@ final class TopicBindingCounter {
     /** The slow consumer settings for the queue's topics, or null. */
     @Nullable
     SlowConsumerSettings rule(String queue) {
-        BindingCounts counts = queues.get(queue);
-        return counts == null || counts.byRule.isEmpty()
-                ? null
-                : settings.topicRulesOf(queue).rules().get(counts.byRule.firstKey()).consumer();
+        return queues.get(queue) instanceof TreeMap<Integer, Integer> counts
+                && counts.higherKey(SlowConsumerTopicRules.NO_RULE) instanceof Integer first
+                        ? settings.topicRulesOf(queue).rules().get(first).consumer()
+                        : null;
     }
 }

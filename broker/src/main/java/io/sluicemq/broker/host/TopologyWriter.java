@@ -28,7 +28,6 @@ import io.sluicemq.broker.journal.TopologyRecord.ExchangeDeclared;
 import io.sluicemq.broker.queue.Queue;
 import io.sluicemq.broker.queue.context.QueueDefinition;
 import io.sluicemq.broker.recovery.RecoveredQueue;
-import io.sluicemq.broker.resource.capacity.CapacityAccount;
 import io.sluicemq.broker.routing.Binding;
 import io.sluicemq.broker.routing.BindingFilter;
 import io.sluicemq.broker.routing.Exchange;
@@ -155,9 +154,7 @@ public final class TopologyWriter {
 
     private void declareExchange(QueueOwner session, ExchangeSpec spec, Ownership ownership,
             CrossLoopCallback<@Nullable Void> response) {
-        BrokerError invalid = TopologyErrors.check(spec, host.name());
-        if (invalid != null) {
-            response.failed(home.loop(), invalid);
+        if (refuse(TopologyErrors.check(spec, host.name()), response)) {
             return;
         }
         if (published.get().exchange(spec.name()) == null
@@ -216,15 +213,12 @@ public final class TopologyWriter {
             return;
         }
         RoutingTableUpdateResult<QueueProxy> outcome = published.get().bind(binding);
-        boolean isNew = outcome instanceof RoutingTableUpdateResult.Applied;
         TopologyRecord record =
                 isDurable(published.get(), binding) ? Bound.of(host.name(), effective, session.principal().id()) : null;
-        if (isNew && record != null && !chargeReserve(session, record::encode, response)) {
-            return;
-        }
         if (outcome instanceof RoutingTableUpdateResult.Applied<QueueProxy> applied) {
-            if (charge(session, binding, TopologyBudget.bytesOf(binding, published.get()), spec.destination(),
-                    response)) {
+            if ((record == null || chargeReserve(session, record::encode, response))
+                    && charge(session, binding, TopologyBudget.bytesOf(binding, published.get()), spec.destination(),
+                            response)) {
                 home.counters().increment(Counter.BINDINGS);
                 publish(applied, record);
                 host.onBound(binding);
@@ -423,28 +417,25 @@ public final class TopologyWriter {
             response.failed(home.loop(), new BrokerError.Locked(name, host.name()));
             return;
         }
-        BrokerError mismatch = QueueRedeclarationCheck.mismatch(queue.spec(), spec, host.name());
-        if (mismatch != null) {
-            response.failed(home.loop(), mismatch);
+        if (refuse(QueueRedeclarationCheck.mismatch(queue.spec(), spec, host.name()), response)) {
             return;
         }
+        Runnable retry = () -> declareQueue(session, spec, ownership, options, bound, response);
         if (bound != null) {
             bind(session, bound.binding(name), new CrossLoopCallback<>(home.loop(), Callback.then(
-                    () -> respondWithExisting(session, spec, ownership, options, bound, existing, response),
+                    () -> respondWithExisting(existing, retry, response),
                     error -> response.failed(home.loop(), error))));
         } else {
-            respondWithExisting(session, spec, ownership, options, null, existing, response);
+            respondWithExisting(existing, retry, response);
         }
     }
 
-    private void respondWithExisting(
-            QueueOwner session, QueueSpec spec, Ownership ownership, QueueOptions options,
-            @Nullable InitialBinding bound, QueueProxy existing, CrossLoopCallback<QueueStatus> response) {
+    private void respondWithExisting(QueueProxy existing, Runnable retry, CrossLoopCallback<QueueStatus> response) {
         Queue queue = existing.queue();
         existing.run(home.loop(), () -> {
             if (queue.isRemoved()) {
                 // The removal reaches the topology's loop before this retry, so the name will be free.
-                queue.loop().send(home.loop(), () -> declareQueue(session, spec, ownership, options, bound, response));
+                queue.loop().send(home.loop(), retry);
             } else {
                 queue.markUsed();
                 QueueStatus status = queue.status();
@@ -489,12 +480,7 @@ public final class TopologyWriter {
             return;
         }
         LoopContext context = owned ? session.context() : nextContext();
-        long id = host.newQueueId();
-        CapacityAccount account = host.newAccount(spec, context.loop());
-        Queue queue = new Queue(new QueueDefinition(spec, options, id, durable, owned ? session : null, account,
-                holderOf(user.id(), spec)),
-                host.queueHost(context.loop().index()));
-        queue.configure(host.settings());
+        Queue queue = newQueue(context, spec, options, host.newQueueId(), durable, owned ? session : null, user.id());
         QueueProxy proxy = new QueueProxy(queue, context, user.id(), ownership);
         TopologyRecord record = null;
         if (durable) {
@@ -570,8 +556,14 @@ public final class TopologyWriter {
                 proxy.ownership());
     }
 
-    private Holder holderOf(@Nullable String user, QueueSpec queue) {
-        return host.holder().user(user == null ? "" : user).address(queue.name());
+    private Queue newQueue(LoopContext context, QueueSpec spec, QueueOptions options, long id, boolean durable,
+            @Nullable QueueOwner owner, @Nullable String user) {
+        Holder holder = host.holder().user(user == null ? "" : user).address(spec.name());
+        Queue queue = new Queue(
+                new QueueDefinition(spec, options, id, durable, owner, host.newAccount(spec, context.loop()), holder),
+                host.queueHost(context.loop().index()));
+        queue.configure(host.settings());
+        return queue;
     }
 
     private LoopContext nextContext() {
@@ -585,11 +577,7 @@ public final class TopologyWriter {
         RouteFilter filter = host.extensions().stream().map(extension -> extension.filterOf(each.spec()))
                 .filter(Objects::nonNull).findFirst().orElse(null);
         QueueOptions options = each.optionsWith(host.filters(), filter);
-        CapacityAccount account = host.newAccount(each.spec(), context.loop());
-        Queue queue = new Queue(new QueueDefinition(each.spec(), options, each.id(), true, null, account,
-                holderOf(each.declaredBy(), each.spec())),
-                host.queueHost(context.loop().index()));
-        queue.configure(host.settings());
+        Queue queue = newQueue(context, each.spec(), options, each.id(), true, null, each.declaredBy());
         return new QueueProxy(queue, context, each.declaredBy(), each.ownership());
     }
 
@@ -600,10 +588,7 @@ public final class TopologyWriter {
             host.slowConsumerSettings().removed(listed);
             budget.release(new Named(Kind.QUEUE, queue.name()));
             releaseQuotas(listed.spec(), listed.declaredBy());
-            if (published.get()
-                    .removeQueue(queue.name()) instanceof RoutingTableUpdateResult.Applied<QueueProxy> applied) {
-                publish(applied, null);
-            }
+            publishRemoval(published.get().removeQueue(queue.name()));
             host.topologyListeners().forEach(listener -> listener.onQueueRemoved(listed));
             if (queue.owner() instanceof QueueOwner owner) {
                 home.loop().send(owner.context().loop(), () -> owner.removeOwnedQueue(listed));

@@ -455,9 +455,7 @@ public final class VirtualHost implements RoutingView {
         if (!mayLimitMulticastAddresses()) {
             return CompletableFuture.completedFuture(null);
         }
-        CompletableFuture<Void> done = new CompletableFuture<>();
-        home.loop().execute(() -> recount.start(false, () -> done.complete(null)));
-        return done;
+        return BatchedLoopQuery.start(home.loop(), done -> recount.start(false, () -> done.complete(null)));
     }
 
     MulticastRecount recount() {
@@ -546,15 +544,9 @@ public final class VirtualHost implements RoutingView {
                 requireNonNull(routes.address(address.name())).anycastQueues()
                         .forEach(queue -> names.add(queue.queue().name()));
             }
-            return names;
-        }
-        Exchange<QueueProxy> found = routes.exchange(address.name());
-        if (found != null) {
-            for (Binding binding : found.bindings()) {
-                if (binding.kind() == Binding.Kind.QUEUE) {
-                    names.add(binding.destination());
-                }
-            }
+        } else if (routes.exchange(address.name()) instanceof Exchange<QueueProxy> found) {
+            found.bindings().stream().filter(binding -> binding.kind() == Binding.Kind.QUEUE)
+                    .forEach(binding -> names.add(binding.destination()));
         }
         return names;
     }

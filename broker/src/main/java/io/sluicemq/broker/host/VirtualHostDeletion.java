@@ -5,7 +5,6 @@ import io.sluicemq.base.LoopOwned;
 import io.sluicemq.broker.eventloop.BatchedLoopQuery;
 import io.sluicemq.broker.eventloop.LoopStorage;
 import io.sluicemq.broker.routing.Binding;
-import java.util.ArrayList;
 import java.util.Collection;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
@@ -58,9 +57,7 @@ public final class VirtualHostDeletion {
     }
 
     private List<Binding> bindings() {
-        List<Binding> all = new ArrayList<>();
-        host.table().exchanges().forEach(exchange -> exchange.bindings().forEach(all::add));
-        return all;
+        return host.table().exchanges().stream().flatMap(exchange -> exchange.bindings().stream()).toList();
     }
 
     private <T> CompletableFuture<?> forEach(Supplier<Collection<T>> items, Consumer<T> action) {
@@ -82,14 +79,12 @@ public final class VirtualHostDeletion {
 
     /** Completes on {@code home} when the records that the other loop has appended are durable. */
     public static CompletableFuture<Void> awaitDurable(Loop home, LoopStorage storage) {
-        CompletableFuture<Void> done = new CompletableFuture<>();
-        home.execute(() -> home.send(storage.loop(), () -> storage.whenDurable(() -> {
+        return BatchedLoopQuery.start(home, done -> home.send(storage.loop(), () -> storage.whenDurable(() -> {
             if (storage.journal().state().isFinal()) {
                 done.completeExceptionally(new IllegalStateException(storage.journal().state().reason()));
             } else {
                 storage.loop().send(home, () -> done.complete(null));
             }
         })));
-        return done;
     }
 }

@@ -21,5 +21,5 @@ public interface RecordReplayer {
     void replay(ByteBuffer record, JournalReplayer core) throws MalformedRecordException;
 
     /** A message record carries this sequence number, whose ID may belong to another extension. */
-    void onSequence(TransferSource sequence);
+    default void onSequence(TransferSource sequence) {}
 }

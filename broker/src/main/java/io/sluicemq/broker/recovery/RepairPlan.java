@@ -18,6 +18,7 @@ import java.io.UncheckedIOException;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
 import java.util.ArrayList;
+import java.util.Collection;
 import java.util.HashMap;
 import java.util.List;
 import java.util.LongSummaryStatistics;
@@ -79,7 +80,7 @@ public final class RepairPlan {
         salvage.replay(List.of(), orphans);
         String defaultHost = replayer.hosts().size() == 1 ? replayer.hosts().iterator().next() : "/";
         String host = virtualHost == null ? defaultHost : virtualHost;
-        long[] transactionQueue = {orphans.highestQueueId() + 1};
+        long transactionQueue = orphans.highestQueueId() + 1;
         for (RecoveredQueue queue : replayer.queues()) {
             if (orphans.queueIds().remove(queue.id()) && !orphans.copies().isEmpty()) {
                 // The declaration must precede the copies.
@@ -89,10 +90,7 @@ public final class RepairPlan {
         orphans.queueIds().forEach(id -> declareNew(host, id, "queue-", "the declaration of their queue is lost"));
         List<CommitRecord.Publish> publishes = new ArrayList<>(orphans.copies().values());
         if (!orphans.inDoubt().isEmpty()) {
-            declareNew(host, transactionQueue[0], "transactions-", "their transaction may or may not have committed");
-        }
-        for (CommitRecord.Publish each : orphans.inDoubt().values()) {
-            publishes.add(redirect(each, transactionQueue));
+            publishes.addAll(placeInDoubt(host, transactionQueue, orphans.inDoubt().values()));
         }
         commit(publishes, new QueueUpdateRecord());
     }
@@ -113,18 +111,19 @@ public final class RepairPlan {
             rebuilt.computeIfAbsent(queue.id(), _ -> new ArrayList<>())
                     .add(new RebuiltBlock(block, each.restored.size(), each.missing()));
             if (!each.inDoubt.isEmpty()) {
-                long[] target = {nextQueueId++};
-                declareNew(queue.host(), target[0], "transactions-", "their transaction may or may not have committed");
-                commit(each.inDoubt.stream().map(publish -> redirect(publish, target)).toList(),
-                        new QueueUpdateRecord());
+                commit(placeInDoubt(queue.host(), nextQueueId++, each.inDoubt), new QueueUpdateRecord());
             }
         }
     }
 
-    private static CommitRecord.Publish redirect(CommitRecord.Publish publish, long[] queueIds) {
-        return new CommitRecord.Publish(publish.position(), publish.payloadBytes(), publish.priority(),
-                publish.bodyBytes(),
-                publish.publishedMillis(), Message.NO_TTL, 0, queueIds, null);
+    /** Declares a queue for messages whose commit is lost, and returns their publishes to it. */
+    private List<CommitRecord.Publish> placeInDoubt(String host, long queueId,
+            Collection<CommitRecord.Publish> inDoubt) {
+        declareNew(host, queueId, "transactions-", "their transaction may or may not have committed");
+        return inDoubt.stream()
+                .map(each -> new CommitRecord.Publish(each.position(), each.payloadBytes(), each.priority(),
+                        each.bodyBytes(), each.publishedMillis(), Message.NO_TTL, 0, new long[] {queueId}, null))
+                .toList();
     }
 
     private static String nameOf(RecoveredQueue queue) {

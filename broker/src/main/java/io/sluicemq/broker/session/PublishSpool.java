@@ -558,11 +558,6 @@ final class PublishSpool {
         }
 
         @Override
-        protected @Nullable Producer producer() {
-            return null;
-        }
-
-        @Override
         public long memoryBytes() {
             return 0;
         }

@@ -81,11 +81,8 @@ public final class SessionConsumers implements ConsumerOperations {
         QueueProxy proxy = session.topology().accessibleQueue(consumerSpec.queue(), callback);
 
         if (proxy == null
-                || rejectIf(proxy.queue().store().checkConsumer(consumerSpec, target),
-                        callback)) {
-            return;
-        }
-        if (rejectIf(budget.reserve(SessionBudget.bytesOf(consumerSpec)), callback)) {
+                || rejectIf(proxy.queue().store().checkConsumer(consumerSpec, target), callback)
+                || rejectIf(budget.reserve(SessionBudget.bytesOf(consumerSpec)), callback)) {
             return;
         }
         CrossLoopCallback<ConsumerHandle> response = session.crossLoop(callback);

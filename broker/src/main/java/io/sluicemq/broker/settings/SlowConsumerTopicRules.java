@@ -10,25 +10,22 @@ import org.jspecify.annotations.Nullable;
  * rule covers a key if it matches every topic that the key matches. Patterns use topic exchange syntax, including empty
  * words (0-9-1 §3.1.3.3). Immutable.
  */
-public final class SlowConsumerTopicRules {
+public record SlowConsumerTopicRules(List<TopicRule> rules) {
 
     public static final SlowConsumerTopicRules NONE = new SlowConsumerTopicRules(List.of());
 
     public static final int NO_RULE = -1;
 
     /** The settings for queues with a binding covered by {@code key}. */
-    public record TopicRule(String key, SlowConsumerSettings consumer) {}
+    public record TopicRule(String key, SlowConsumerSettings consumer, WildcardPattern pattern) {
 
-    private final List<TopicRule> rules;
-    private final List<WildcardPattern> patterns;
-
-    public SlowConsumerTopicRules(List<TopicRule> rules) {
-        this.rules = List.copyOf(rules);
-        this.patterns = rules.stream().map(rule -> WildcardPattern.ofBindingKey(rule.key())).toList();
+        public TopicRule(String key, SlowConsumerSettings consumer) {
+            this(key, consumer, WildcardPattern.ofBindingKey(key));
+        }
     }
 
-    public List<TopicRule> rules() {
-        return rules;
+    public SlowConsumerTopicRules {
+        rules = List.copyOf(rules);
     }
 
     public boolean isEmpty() {
@@ -48,26 +45,11 @@ public final class SlowConsumerTopicRules {
     /** Returns the index of the first rule that covers the key, or {@link #NO_RULE}. */
     public int firstCovering(String bindingKey) {
         WildcardPattern key = WildcardPattern.ofBindingKey(bindingKey);
-        for (int i = 0; i < patterns.size(); i++) {
-            if (patterns.get(i).covers(key)) {
+        for (int i = 0; i < rules.size(); i++) {
+            if (rules.get(i).pattern.covers(key)) {
                 return i;
             }
         }
         return NO_RULE;
-    }
-
-    @Override
-    public boolean equals(@Nullable Object other) {
-        return other instanceof SlowConsumerTopicRules topics && rules.equals(topics.rules);
-    }
-
-    @Override
-    public int hashCode() {
-        return rules.hashCode();
-    }
-
-    @Override
-    public String toString() {
-        return "TopicRules" + rules;
     }
 }

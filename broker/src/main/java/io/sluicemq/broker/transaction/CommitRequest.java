@@ -9,7 +9,6 @@ import io.sluicemq.api.admin.Counter;
 import io.sluicemq.api.consumer.Delivery;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.producer.BlockedReason;
-import io.sluicemq.api.producer.Producer;
 import io.sluicemq.api.topology.QueueKind;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.broker.eventloop.LoopStorage;
@@ -172,16 +171,6 @@ final class CommitRequest extends NetAdmissionRequest implements PublishDeferrer
     }
 
     @Override
-    public long memoryBytes() {
-        return 0; // already charged at publish time
-    }
-
-    @Override
-    protected @Nullable Producer producer() {
-        return null;
-    }
-
-    @Override
     protected List<Message> routedMessages() {
         return all.stream().limit(MAX_REPORTED_MESSAGES).map(PendingPublish::messageOrProbe).toList();
     }
@@ -257,13 +246,6 @@ final class CommitRequest extends NetAdmissionRequest implements PublishDeferrer
     protected void onRejected(BrokerError error) {
         buffer.discard();
         callback.onFailure(error);
-    }
-
-    @Override
-    protected void onBlockTimeout(CapacityAccount account) {
-        counters.increment(Counter.REFUSED_BY_POLICY);
-        account.recordRejected();
-        onRejected(account.blockTimeoutError());
     }
 
     @Override

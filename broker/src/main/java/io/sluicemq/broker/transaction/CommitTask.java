@@ -213,10 +213,6 @@ final class CommitTask implements Runnable {
         }
     }
 
-    private static boolean isJournaled(Delivery delivery) {
-        return delivery.origin() instanceof QueueEntry entry && entry.isJournaled();
-    }
-
     private void apply() {
         SlicedTask task = session.transactions().commits();
         // Messages that wait for their slice still count as the transaction's memory.
@@ -257,8 +253,8 @@ final class CommitTask implements Runnable {
     }
 
     private void settle(Delivery delivery, Delivery.Outcome outcome) {
-        if (outcome.isFinal() && isJournaled(delivery)) {
-            ((QueueEntry) delivery.origin()).settleCommitted(storage.loop(), outcome);
+        if (outcome.isFinal() && delivery.origin() instanceof QueueEntry entry && entry.isJournaled()) {
+            entry.settleCommitted(storage.loop(), outcome);
             return;
         }
         if (outcome == Delivery.Outcome.REJECTED && delivery.origin() instanceof QueueEntry entry) {

@@ -285,19 +285,6 @@ final class PendingPublish implements CommittedMessage {
         Arrays.stream(route.targets()).filter(removed)
                 .forEach(target -> releasePortion(target, storage));
         route = RoutingResult.of(Arrays.stream(route.targets()).filter(removed.negate()).toArray(QueueProxy[]::new));
-        releaseUnusedTap(storage);
-    }
-
-    /** Removes all targets and releases the records. */
-    void discard(LoopStorage storage) {
-        for (QueueProxy target : route.targets()) {
-            releasePortion(target, storage);
-        }
-        route = RoutingResult.EMPTY;
-        releaseUnusedTap(storage);
-    }
-
-    private void releaseUnusedTap(LoopStorage storage) {
         if (tap != null && !isJournaled()) {
             releasePortion(tap, storage);
             tap = null;

@@ -21,6 +21,7 @@ import io.sluicemq.broker.eventloop.SlicedTask;
 import io.sluicemq.broker.queue.PreparedMessages;
 import io.sluicemq.broker.queue.Queue;
 import io.sluicemq.broker.queue.entry.QueueEntry;
+import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.LinkedHashMap;
@@ -482,15 +483,14 @@ public final class ServerXaSession implements XaSession {
 
         /** Returns a task to start after a rollback, once the queues no longer hold the messages for this branch. */
         SlicedTask returnDeliveries() {
-            List<Delivery> requeued = new ArrayList<>();
+            ArrayDeque<Delivery> requeued = new ArrayDeque<>();
             SlicedTask task = new SlicedTask(here.tasks());
             task.forEach(List.copyOf(undoAcknowledgements), undo -> requeued.addAll(undo.apply(prepared)));
             undoAcknowledgements.clear();
-            int[] next = {0};
             return task.repeat(() -> {
-                boolean found = next[0] < requeued.size();
+                boolean found = !requeued.isEmpty();
                 if (found) {
-                    requeued.get(next[0]++).settle(Delivery.Outcome.REQUEUED);
+                    requeued.remove().settle(Delivery.Outcome.REQUEUED);
                 }
                 return found;
             });

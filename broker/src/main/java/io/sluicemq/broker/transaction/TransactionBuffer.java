@@ -406,7 +406,7 @@ final class TransactionBuffer {
                 count += publish.route().size();
                 session.host().observer(storage.loop()).onDiscarded(publish.historyId(),
                         "the transaction was rolled back");
-                publish.discard(storage);
+                publish.removeTargets(_ -> true, storage);
             }
             return count;
         }).then(this::releaseMemory).start();

@@ -279,8 +279,7 @@ public final class XaBranchRegistry implements MemoryHolderTracker.Source {
     }
 
     public CompletableFuture<XaResult> resolve(XaId xid, XaBranchView.Action action) {
-        CompletableFuture<XaResult> result = new CompletableFuture<>();
-        execute(() -> {
+        return BatchedLoopQuery.start(home.loop(), result -> {
             if (action == XaBranchView.Action.ROLLBACK && branches.get(xid) instanceof XaBranch branch) {
                 branch.abort(Code.XA_RBROLLBACK, "an operator requested it");
             }
@@ -292,7 +291,6 @@ public final class XaBranchRegistry implements MemoryHolderTracker.Source {
                 }
             });
         });
-        return result;
     }
 
     /** Rolls back and forgets the branches of a deleted virtual host. */

@@ -10,7 +10,6 @@ import io.sluicemq.api.admin.Counter;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.message.MessageEncoder;
 import io.sluicemq.api.message.MessageFilter;
-import io.sluicemq.api.producer.Producer;
 import io.sluicemq.api.topology.AddressOperations;
 import io.sluicemq.api.topology.PublishDestination;
 import io.sluicemq.api.topology.QueueKind;
@@ -169,11 +168,6 @@ public final class EventPublisher implements EventSource.Subscribers {
         EventRequest(QueueProxy target, Message message) {
             super(target.home().counters(), message, new QueueProxy[] {target}, null);
             this.here = target.home();
-        }
-
-        @Override
-        protected @Nullable Producer producer() {
-            return null;
         }
 
         @Override

@@ -1,6 +1,5 @@
 package io.sluicemq.broker.feature.history;
 
-import io.sluicemq.api.Callback;
 import io.sluicemq.api.topology.Ownership;
 import io.sluicemq.api.topology.QueueKind;
 import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
@@ -9,7 +8,6 @@ import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.base.SnapshotRef;
 import io.sluicemq.broker.eventloop.BatchedLoopQuery;
-import io.sluicemq.broker.eventloop.CrossLoopCallback;
 import io.sluicemq.broker.eventloop.PublishObserver;
 import io.sluicemq.broker.eventloop.QueueProxy;
 import io.sluicemq.broker.host.BrokerQueueOwner;
@@ -20,7 +18,6 @@ import io.sluicemq.broker.queue.entry.MessageObserver;
 import io.sluicemq.broker.queue.pending.QueueState;
 import io.sluicemq.broker.recovery.JournalReplayer;
 import io.sluicemq.broker.settings.HistorySettings;
-import io.sluicemq.broker.settings.options.QueueOptions;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -121,17 +118,9 @@ public final class HistoryStreams implements HostExtension, TopologyListener {
     }
 
     private void declare(QueueSpec spec) {
-        QueueOptions options;
-        try {
-            options = QueueOptions.parse(spec, host.name());
-        } catch (QueueOptions.InvalidQueueArgumentException e) {
-            throw new IllegalStateException("invalid arguments for the stream of a history", e);
-        }
-        host.topology().declareQueue(new BrokerQueueOwner(host, "address-settings"), spec, Ownership.INTERNAL, options,
-                null, new CrossLoopCallback<>(host.home().loop(), Callback.of(_ -> {},
-                        error -> LogEvent.HISTORY_NOT_CREATED.log(LOG,
-                                "Failed to create the history stream '{}' in virtual host '{}': {}", spec.name(),
-                                host.name(), error))));
+        BrokerQueueOwner.declareForSettings(host, spec, Ownership.INTERNAL, error -> LogEvent.HISTORY_NOT_CREATED.log(
+                LOG, "Failed to create the history stream '{}' in virtual host '{}': {}", spec.name(), host.name(),
+                error));
     }
 
     @Override
@@ -159,8 +148,8 @@ public final class HistoryStreams implements HostExtension, TopologyListener {
     CompletableFuture<Boolean> flush() {
         CompletableFuture<Boolean> all = CompletableFuture.completedFuture(true);
         for (Loop loop : host.home().tasks().loops()) {
-            CompletableFuture<Boolean> own = new CompletableFuture<>();
-            loop.execute(() -> recorders.get(loop.index()).flushAll(own::complete));
+            CompletableFuture<Boolean> own =
+                    BatchedLoopQuery.start(loop, done -> recorders.get(loop.index()).flushAll(done::complete));
             all = all.thenCombine(own, Boolean::logicalAnd);
         }
         return all;

@@ -102,9 +102,15 @@ final class FullSubscriptions {
             hold(account);
         }
         // The message may have come through a divert or another exchange.
+        if (holds.get(account) instanceof Hold hold) {
+            addTopicOf(message, hold.topics);
+        }
+    }
+
+    private void addTopicOf(Message message, TopicPatternSet topics) {
         String topic = LinkQueueSpec.topicName(message.exchange(), message.routingKey());
-        if (holds.get(account) instanceof Hold hold && hold.topics.match(topic) == null) {
-            hold.topics.add(hold.topics.patterns().size() < MAX_TOPICS ? topic : "#");
+        if (topics.match(topic) == null) {
+            topics.add(topics.patterns().size() < MAX_TOPICS ? topic : "#");
             onChanged.run();
         }
     }
@@ -119,11 +125,7 @@ final class FullSubscriptions {
             rateHolds.remove(limit);
             onChanged.run();
         });
-        String topic = LinkQueueSpec.topicName(message.exchange(), message.routingKey());
-        if (hold.topics.match(topic) == null) {
-            hold.topics.add(hold.topics.patterns().size() < MAX_TOPICS ? topic : "#");
-            onChanged.run();
-        }
+        addTopicOf(message, hold.topics);
         return ++hold.excessMessages <= maxExcessMessages;
     }
 

@@ -41,6 +41,7 @@ import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Objects;
+import java.util.function.Consumer;
 import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
@@ -105,27 +106,22 @@ final class SequenceReceiver implements InboundSequence, SessionLinkOperations.R
             return;
         }
         inFlight++;
-        CrossLoopCallback<SnapshotRef<LinkRecord.Mark>> response = new CrossLoopCallback<>(loop, new Callback<>() {
-            @Override
-            public void onSuccess(SnapshotRef<LinkRecord.Mark> opened) {
-                if (stopped != null) {
-                    onFailure(stopped);
-                    return;
-                }
-                mark = opened;
-                initialMark = opened.get().highWaterMark();
-                lastNumber = initialMark;
-                onCompleted();
-                callback.onSuccess(SequenceReceiver.this);
+        Consumer<BrokerError> fail = error -> {
+            close();
+            onCompleted();
+            callback.onFailure(error);
+        };
+        CrossLoopCallback<SnapshotRef<LinkRecord.Mark>> response = new CrossLoopCallback<>(loop, Callback.of(opened -> {
+            if (stopped != null) {
+                fail.accept(stopped);
+                return;
             }
-
-            @Override
-            public void onFailure(BrokerError error) {
-                close();
-                onCompleted();
-                callback.onFailure(error);
-            }
-        });
+            mark = opened;
+            initialMark = opened.get().highWaterMark();
+            lastNumber = initialMark;
+            onCompleted();
+            callback.onSuccess(this);
+        }, fail));
         Predicate<String> revoked = links.revokedUsers();
         loop.send(host.home().loop(),
                 () -> HostLinks.of(host).marks().open(sequence, session.user(), revoked, this, response));

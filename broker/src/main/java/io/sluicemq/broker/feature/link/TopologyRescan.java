@@ -2,11 +2,11 @@ package io.sluicemq.broker.feature.link;
 
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
+import io.sluicemq.base.OneShotTimer;
 import io.sluicemq.broker.host.TopologyListener;
 import io.sluicemq.broker.host.VirtualHost;
 import java.util.concurrent.TimeUnit;
 import java.util.function.IntSupplier;
-import org.jspecify.annotations.Nullable;
 
 /**
  * Repeats a scan of the topology after changes. It pauses in proportion to the size of each scan, so that a series of
@@ -23,7 +23,7 @@ final class TopologyRescan implements TopologyListener {
     private final VirtualHost host;
     private final Loop loop;
     private final IntSupplier scan;
-    private Loop.@Nullable Timer timer;
+    private final OneShotTimer timer;
     private long notBeforeNanos;
 
     /** {@code scan} returns the number of items that it examined. */
@@ -31,6 +31,7 @@ final class TopologyRescan implements TopologyListener {
         this.host = host;
         this.loop = host.home().loop();
         this.scan = scan;
+        this.timer = new OneShotTimer(loop);
         this.notBeforeNanos = loop.nanoTime();
     }
 
@@ -42,20 +43,14 @@ final class TopologyRescan implements TopologyListener {
 
     void stop() {
         host.topologyListeners().remove(this);
-        if (timer != null) {
-            timer.cancel();
-            timer = null;
-        }
+        timer.cancel();
     }
 
     @Override
     public void onRoutesChanged() {
-        if (timer == null) {
-            timer = loop.schedule(Math.max(0, notBeforeNanos - loop.nanoTime()), () -> {
-                timer = null;
-                long pause = PAUSE_NANOS_PER_ITEM * (scan.getAsInt() - FREE_ITEMS);
-                notBeforeNanos = loop.nanoTime() + pause;
-            });
-        }
+        timer.start(Math.max(0, notBeforeNanos - loop.nanoTime()), () -> {
+            long pause = PAUSE_NANOS_PER_ITEM * (scan.getAsInt() - FREE_ITEMS);
+            notBeforeNanos = loop.nanoTime() + pause;
+        });
     }
 }

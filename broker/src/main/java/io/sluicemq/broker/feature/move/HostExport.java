@@ -117,15 +117,10 @@ final class HostExport implements VirtualHostStore.Export {
     }
 
     private CompletableFuture<?> barrier() {
-        return BatchedLoopQuery.concat(host.contexts(), context -> {
-            CompletableFuture<List<Object>> done = new CompletableFuture<>();
-            context.loop()
-                    .execute(() -> context.storage().journalBackpressure()
-                            .afterWaitingWrites(() -> context.tasks().afterSlicedTasks(
-                                    () -> context.storage().whenDurable(
-                                            () -> context.tasks().afterAllLoops(() -> done.complete(List.of()))))));
-            return done;
-        });
+        return BatchedLoopQuery.concat(host.contexts(), context -> BatchedLoopQuery.<List<Object>>start(context.loop(),
+                done -> context.storage().journalBackpressure().afterWaitingWrites(
+                        () -> context.tasks().afterSlicedTasks(() -> context.storage().whenDurable(
+                                () -> context.tasks().afterAllLoops(() -> done.complete(List.of())))))));
     }
 
     private void onSnapshot(HostSnapshot first, HostSnapshot second) {
@@ -162,13 +157,11 @@ final class HostExport implements VirtualHostStore.Export {
 
     @Override
     public CompletableFuture<byte[]> next() {
-        CompletableFuture<byte[]> result = new CompletableFuture<>();
-        storage.loop().execute(() -> {
+        return BatchedLoopQuery.start(storage.loop(), result -> {
             request = result;
             piece.clear();
             fill();
         });
-        return result;
     }
 
     private void fill() {

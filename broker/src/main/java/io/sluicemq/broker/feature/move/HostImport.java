@@ -95,13 +95,11 @@ public final class HostImport implements VirtualHostStore.Import {
 
     @Override
     public CompletableFuture<Void> write(byte[] piece) {
-        CompletableFuture<Void> result = new CompletableFuture<>();
-        storage.loop().execute(() -> {
+        return BatchedLoopQuery.start(storage.loop(), result -> {
             request = result;
             input = ByteBuffer.wrap(piece);
             process();
         });
-        return result;
     }
 
     private void onCapacity() {

@@ -16,24 +16,21 @@ import java.io.IOException;
 import java.util.LinkedHashMap;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
+import java.util.function.BiFunction;
 import java.util.function.Function;
+import java.util.function.Supplier;
 
-/** Checks the state of a copy and runs the steps of each operation on it. Immutable. */
-public record HostMoves(Engine engine, Map<String, VirtualHost> hosts, Journal journal,
-        CheckpointCoordinator checkpoints, BackgroundWorker worker) implements VirtualHostStore {
-
-    /** The steps of a move that affect the whole broker. */
-    public interface Engine {
-        HostImport newImport(HostImport.Installer installer);
-
-        /** Adds a virtual host with the contents of an import. */
-        CompletableFuture<VirtualHost> install(TopologyRecord.HostPlaced placed, JournalReplayer state);
-
-        /** Asks the sessions of frozen virtual hosts to close. */
-        CompletableFuture<Void> closeRefusedSessions();
-
-        CompletableFuture<Void> delete(String name);
-    }
+/**
+ * Checks the state of a copy and runs the steps of each operation on it. Immutable.
+ *
+ * @param install adds a virtual host with the contents of an import
+ * @param closeRefusedSessions asks the sessions of frozen virtual hosts to close
+ */
+public record HostMoves(Map<String, VirtualHost> hosts, Journal journal, CheckpointCoordinator checkpoints,
+        BackgroundWorker worker, Function<HostImport.Installer, HostImport> newImport,
+        BiFunction<TopologyRecord.HostPlaced, JournalReplayer, CompletableFuture<VirtualHost>> install,
+        Supplier<CompletableFuture<Void>> closeRefusedSessions,
+        Function<String, CompletableFuture<Void>> deleteHost) implements VirtualHostStore {
 
     @Override
     public Map<String, VirtualHostCopy> copies() {
@@ -63,7 +60,7 @@ public record HostMoves(Engine engine, Map<String, VirtualHost> hosts, Journal j
     public CompletableFuture<Void> freeze(String name, long move) {
         return on(name,
                 host -> HostPlacement.of(host).update(now -> new VirtualHostCopy(State.FROZEN, now.epoch(), move))
-                        .thenCompose(_ -> engine.closeRefusedSessions()));
+                        .thenCompose(_ -> closeRefusedSessions.get()));
     }
 
     @Override
@@ -93,8 +90,8 @@ public record HostMoves(Engine engine, Map<String, VirtualHost> hosts, Journal j
             throw new IllegalStateException("this broker already has a vhost '" + name + "'");
         }
         VirtualHostCopy partial = new VirtualHostCopy(State.PARTIAL, epoch, move);
-        return engine.newImport(
-                (secret, state) -> engine.install(new TopologyRecord.HostPlaced(name, partial, secret), state)
+        return newImport.apply(
+                (secret, state) -> install.apply(new TopologyRecord.HostPlaced(name, partial, secret), state)
                         // Only checkpoints describe the copy, and recovery may have to use the older of two.
                         .thenCompose(host -> host.recountImported()
                                 .thenCompose(_ -> checkpoints.checkpoint())
@@ -105,6 +102,6 @@ public record HostMoves(Engine engine, Map<String, VirtualHost> hosts, Journal j
 
     @Override
     public CompletableFuture<Void> delete(String name) {
-        return engine.delete(name);
+        return deleteHost.apply(name);
     }
 }

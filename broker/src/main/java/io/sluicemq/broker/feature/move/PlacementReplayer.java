@@ -5,7 +5,6 @@ import io.sluicemq.broker.journal.JournalRecordType;
 import io.sluicemq.broker.journal.MalformedRecordException;
 import io.sluicemq.broker.journal.TopologyRecord;
 import io.sluicemq.broker.journal.TopologyRecord.HostPlaced;
-import io.sluicemq.broker.journal.TransferSource;
 import io.sluicemq.broker.recovery.CheckpointChunkType;
 import io.sluicemq.broker.recovery.JournalReplayer;
 import io.sluicemq.broker.recovery.RecordReplayer;
@@ -53,6 +52,4 @@ public final class PlacementReplayer implements RecordReplayer {
         }
     }
 
-    @Override
-    public void onSequence(TransferSource sequence) {}
 }

@@ -370,11 +370,9 @@ public final class ClientSessionRegistry implements HostExtension {
             }
             return session.id();
         }).thenCompose(ended -> {
-            CompletableFuture<Integer> result = new CompletableFuture<>();
             // The barrier lets the queues' loops finish their deletions.
-            loop().execute(() -> host.home().tasks().afterAllLoops(
+            return BatchedLoopQuery.start(loop(), result -> host.home().tasks().afterAllLoops(
                     () -> host.home().storage().whenDurable(() -> result.complete(ended.size()))));
-            return result;
         });
     }
 

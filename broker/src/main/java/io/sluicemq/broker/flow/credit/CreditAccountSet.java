@@ -1,5 +1,7 @@
 package io.sluicemq.broker.flow.credit;
 
+import static java.util.Objects.requireNonNull;
+
 import io.sluicemq.broker.eventloop.QueueProxy;
 import io.sluicemq.broker.eventloop.RoutingResult;
 import io.sluicemq.broker.flow.AdmissionRequest;
@@ -9,7 +11,9 @@ import io.sluicemq.broker.settings.AddressFullPolicy;
 import io.sluicemq.broker.settings.AddressLimits;
 import java.util.ArrayList;
 import java.util.Arrays;
+import java.util.LinkedHashMap;
 import java.util.List;
+import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -19,8 +23,6 @@ import org.jspecify.annotations.Nullable;
  */
 final class CreditAccountSet {
 
-    private static final int[] NO_WEIGHTS = {};
-
     private final RoutingResult route;
     private final @Nullable CapacityAccount exchange;
     private final @Nullable CapacityAccount reservedExchange;
@@ -29,7 +31,7 @@ final class CreditAccountSet {
     /** The distinct accounts; {@code weights} gives how many times a message is charged to each. */
     private final CapacityAccount[] accounts;
 
-    private final int[] weights;
+    private final Map<CapacityAccount, Integer> weights;
     /** For each target, the limits of its account and its parent; then those of the exchange. */
     private final @Nullable AddressLimits[] limits;
     /** Whether the plan includes every limited account on the route. */
@@ -57,31 +59,19 @@ final class CreditAccountSet {
         this.reservedTargets = chosen.toArray(QueueProxy[]::new);
         this.reservedExchange = exchange != null && targets.length > 0 && blocksProducers(exchange) ? exchange : null;
         this.complete = all && (reservedExchange == exchange || targets.length == 0);
-        List<CapacityAccount> distinct = new ArrayList<>(reservedTargets.length + 1);
-        int[] counts = reservedTargets.length == 0 ? NO_WEIGHTS : new int[reservedTargets.length * 2];
+        Map<CapacityAccount, Integer> counts = new LinkedHashMap<>();
         for (QueueProxy target : reservedTargets) {
             CapacityAccount account = target.queue().account();
-            count(account, distinct, counts);
+            counts.merge(account, 1, Integer::sum);
             if (account.parent() != null) {
-                count(account.parent(), distinct, counts);
+                counts.merge(account.parent(), 1, Integer::sum);
             }
         }
         if (reservedExchange != null) {
-            distinct.add(reservedExchange);
-            counts = Arrays.copyOf(counts, Math.max(counts.length, distinct.size()));
-            counts[distinct.size() - 1] = 1;
+            counts.put(reservedExchange, 1);
         }
-        this.accounts = distinct.toArray(CapacityAccount[]::new);
-        this.weights = counts;
-    }
-
-    private static void count(CapacityAccount account, List<CapacityAccount> distinct, int[] counts) {
-        int index = distinct.indexOf(account);
-        if (index < 0) {
-            index = distinct.size();
-            distinct.add(account);
-        }
-        counts[index]++;
+        this.accounts = counts.keySet().toArray(CapacityAccount[]::new);
+        this.weights = Map.copyOf(counts);
     }
 
     static boolean blocksProducers(CapacityAccount account) {
@@ -129,23 +119,18 @@ final class CreditAccountSet {
     }
 
     boolean reservesIn(CapacityAccount account) {
-        for (CapacityAccount each : accounts) {
-            if (each == account) {
-                return true;
-            }
-        }
-        return false;
+        return weights.containsKey(account);
     }
 
     /** The bytes charged to {@code account} for messages totalling {@code bytes}. */
     long bytesIn(CapacityAccount account, long bytes, long messages) {
         return account == reservedExchange
                 ? bytes + messages * ExchangeUsageCharge.bytes(0, route.size())
-                : bytes * weights[List.of(accounts).indexOf(account)];
+                : bytes * requireNonNull(weights.get(account));
     }
 
     long messagesIn(CapacityAccount account, long messages) {
-        return account == reservedExchange ? messages : messages * weights[List.of(accounts).indexOf(account)];
+        return messages * requireNonNull(weights.get(account));
     }
 
     /** Whether a message on that route needs capacity in exactly this plan's accounts. */

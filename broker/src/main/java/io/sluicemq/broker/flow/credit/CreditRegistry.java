@@ -73,12 +73,7 @@ public final class CreditRegistry {
     }
 
     private void recall(CapacityAccount account) {
-        Set<CreditReservation> credits = holders.get(account);
-        if (credits != null) {
-            for (CreditReservation credit : credits.toArray(NONE)) {
-                credit.recall(account);
-            }
-        }
+        List.copyOf(holders.getOrDefault(account, Set.of())).forEach(credit -> credit.recall(account));
     }
 
     public void routesChanged(RoutingView host) {
@@ -99,12 +94,8 @@ public final class CreditRegistry {
     }
 
     public void resourcesRecovered() {
-        if (!awaitingResources.isEmpty()) {
-            CreditReservation[] credits = awaitingResources.toArray(NONE);
-            awaitingResources.clear();
-            for (CreditReservation credit : credits) {
-                credit.tryAcquire();
-            }
-        }
+        List<CreditReservation> credits = List.copyOf(awaitingResources);
+        awaitingResources.clear();
+        credits.forEach(CreditReservation::tryAcquire);
     }
 }

@@ -3,12 +3,12 @@ package io.sluicemq.broker.flow.credit;
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.producer.BlockedReason;
-import io.sluicemq.api.producer.Producer;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.broker.eventloop.QueueProxy;
 import io.sluicemq.broker.eventloop.RoutingResult;
 import io.sluicemq.broker.flow.AdmissionRequest;
+import io.sluicemq.broker.observe.metrics.LoopCounters;
 import io.sluicemq.broker.resource.capacity.CapacityAccount;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
@@ -23,7 +23,7 @@ final class CreditRequest extends AdmissionRequest {
     private final int wanted;
     private final long each;
     /** The number of messages in the current attempt. */
-    private int size = 1;
+    private int size;
     /** Additional bytes for a message that already has a reservation. */
     private long extraBytes;
 
@@ -45,9 +45,7 @@ final class CreditRequest extends AdmissionRequest {
         this.plan = plan;
         this.wanted = wanted;
         this.each = each;
-        if (wanted == 0) {
-            size = 0;
-        }
+        this.size = wanted == 0 ? 0 : 1;
     }
 
     @Override
@@ -145,7 +143,7 @@ final class CreditRequest extends AdmissionRequest {
     }
 
     @Override
-    protected void onBlockTimeout(CapacityAccount account) {
+    protected void onBlockTimeout(CapacityAccount account, LoopCounters counters) {
         credit.onTimedOut(sinceNanos());
         onRejected(account.blockTimeoutError());
     }
@@ -199,16 +197,6 @@ final class CreditRequest extends AdmissionRequest {
     @Override
     public int publishes() {
         return 0;
-    }
-
-    @Override
-    public long memoryBytes() {
-        return 0;
-    }
-
-    @Override
-    protected @Nullable Producer producer() {
-        return null;
     }
 
     @Override

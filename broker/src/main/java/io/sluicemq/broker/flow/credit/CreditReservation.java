@@ -6,6 +6,7 @@ import io.sluicemq.api.producer.Producer;
 import io.sluicemq.api.producer.ProducerCredits;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
+import io.sluicemq.base.OneShotTimer;
 import io.sluicemq.broker.eventloop.QueueProxy;
 import io.sluicemq.broker.eventloop.RoutingResult;
 import io.sluicemq.broker.flow.AdmissionController;
@@ -109,7 +110,8 @@ public final class CreditReservation implements ProducerCredits {
 
     private boolean used;
     private long activeNanos;
-    private Loop.@Nullable Timer idleTimer;
+    private final OneShotTimer idleTimer;
+    private final Runnable idleCheck = this::checkIdle;
     /** Whether the block timeout expired while waiting for credit; the next message inherits that wait. */
     private boolean timedOut;
 
@@ -123,6 +125,7 @@ public final class CreditReservation implements ProducerCredits {
             String exchange, String routingKey, Producer producer, Listener listener) {
         this.session = session;
         this.loop = session.loop();
+        this.idleTimer = new OneShotTimer(loop);
         this.registry = registry;
         this.producer = producer;
         this.listener = listener;
@@ -227,9 +230,7 @@ public final class CreditReservation implements ProducerCredits {
             return;
         }
         closed = true;
-        if (idleTimer != null) {
-            idleTimer.cancel();
-        }
+        idleTimer.cancel();
         cancelRequest();
         unreserve(reserved, bytes);
         messages = 0;
@@ -640,35 +641,30 @@ public final class CreditReservation implements ProducerCredits {
         return now - activeNanos >= IDLE_NANOS;
     }
 
-    private void checkIdleIfContended() {
-        if (reserved > 0) {
-            for (CapacityAccount account : plan.accounts()) {
-                if (account.hasWaiters()) {
-                    scheduleIdleCheck();
-                    return;
-                }
+    private boolean isContended() {
+        for (CapacityAccount account : plan.accounts()) {
+            if (reserved > 0 && account.hasWaiters()) {
+                return true;
             }
+        }
+        return false;
+    }
+
+    private void checkIdleIfContended() {
+        if (isContended()) {
+            scheduleIdleCheck();
         }
     }
 
     private void scheduleIdleCheck() {
-        if (idleTimer == null) {
-            long remaining = activeNanos + IDLE_NANOS - loop.nanoTime();
-            idleTimer = loop.schedule(Math.max(0, remaining), this::checkIdle);
-        }
+        idleTimer.start(Math.max(0, activeNanos + IDLE_NANOS - loop.nanoTime()), idleCheck);
     }
 
     private void checkIdle() {
-        idleTimer = null;
-        for (CapacityAccount account : plan.accounts()) {
-            if (reserved > 0 && account.hasWaiters()) {
-                if (isIdle()) {
-                    revokeIdle();
-                } else {
-                    scheduleIdleCheck();
-                }
-                return;
-            }
+        if (isContended() && isIdle()) {
+            revokeIdle();
+        } else {
+            checkIdleIfContended();
         }
     }
 

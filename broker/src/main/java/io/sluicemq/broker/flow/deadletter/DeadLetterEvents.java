@@ -5,6 +5,7 @@ import io.sluicemq.api.message.Message;
 import io.sluicemq.base.PackedStringList;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.stream.Stream;
 
 /** Extends and inspects the {@code x-death} events. */
 final class DeadLetterEvents {
@@ -51,10 +52,8 @@ final class DeadLetterEvents {
     }
 
     private static List<String> keysOf(Message message) {
-        List<String> keys = new ArrayList<>(1 + message.extraKeys().size());
-        keys.add(message.routingKey());
-        keys.addAll(message.extraKeys());
-        return PackedStringList.pack(List.copyOf(keys));
+        return PackedStringList
+                .pack(Stream.concat(Stream.of(message.routingKey()), message.extraKeys().stream()).toList());
     }
 
     /** Whether the events, newest first, lead back to {@code queue} without involving a consumer. */

@@ -10,7 +10,6 @@ import io.sluicemq.api.message.DeadLetterEvent;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.message.RejectionDetails;
 import io.sluicemq.api.message.RemovalReason;
-import io.sluicemq.api.producer.Producer;
 import io.sluicemq.api.topology.QueueKind;
 import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
 import io.sluicemq.base.LoopOwned;
@@ -277,11 +276,6 @@ public final class DeadLetterPublisher {
         }
 
         @Override
-        protected @Nullable Producer producer() {
-            return null;
-        }
-
-        @Override
         protected void onBlocked(@Nullable CapacityAccount account) {
             wasBlocked = true;
             if (!uncharged) {
@@ -453,9 +447,7 @@ public final class DeadLetterPublisher {
         if (source.position() != BrokerJournal.NONE) {
             long position = source.queue().persistence().completeDeadLetter(source.position());
             source.queue().journal().recordRemoval(position, source.portion(), source.completion());
-            return;
-        }
-        if (source.completion() != null) {
+        } else if (source.completion() != null) {
             source.completion().succeed(storage.loop());
         }
     }

@@ -37,8 +37,8 @@ final class HeldDeadLetters {
     private @Nullable RoutingTable<QueueProxy> table;
 
     private long bytes;
-    private boolean promising;
-    private boolean evaluating;
+    /** The evaluations and requests for promises that the first message waits for. */
+    private int pendingSteps;
     private boolean targetFull;
     private boolean draining;
     private boolean closed;
@@ -106,7 +106,7 @@ final class HeldDeadLetters {
         draining = true;
         int before = size();
         try {
-            while (!promising && !evaluating && !router.isYielding(queue) && hasNext()) {
+            while (pendingSteps == 0 && !router.isYielding(queue) && hasNext()) {
                 router.publish(charge(waiting.removeFirst(), -1));
             }
         } finally {
@@ -134,30 +134,28 @@ final class HeldDeadLetters {
     /** Runs {@code submit} after the selectors of the targets have been evaluated. Later dead letters wait. */
     void evaluate(SourceMessage source, SlicedEvaluation evaluation, Runnable submit) {
         waiting.addFirst(charge(source, 1));
-        evaluating = true;
-        evaluation.start(tasks.matching(), () -> {
-            charge(waiting.removeFirst(), -1);
-            submit.run();
-            tasks.loop().atIterationEnd(queue::onDeadLettersUnblocked);
-            evaluating = false;
-            drain();
-        });
+        pendingSteps++;
+        evaluation.start(tasks.matching(), () -> submitFirst(submit));
+    }
+
+    private void submitFirst(Runnable submit) {
+        charge(waiting.removeFirst(), -1);
+        submit.run();
+        tasks.loop().atIterationEnd(queue::onDeadLettersUnblocked);
+        pendingSteps--;
+        drain();
     }
 
     /** Runs {@code submit} if all targets promise capacity; otherwise publishes the source again when they may. */
     void promise(SourceMessage source, Message message, List<QueueProxy> targets, Runnable submit) {
         waiting.addFirst(charge(source, 1));
-        promising = true;
+        pendingSteps++;
         promiseNext(message, targets, 0, submit);
     }
 
     private void promiseNext(Message message, List<QueueProxy> targets, int index, Runnable submit) {
         if (index == targets.size()) {
-            charge(waiting.removeFirst(), -1);
-            submit.run();
-            tasks.loop().atIterationEnd(queue::onDeadLettersUnblocked);
-            promising = false;
-            drain();
+            submitFirst(submit);
             return;
         }
         QueueProxy target = targets.get(index);
@@ -172,7 +170,7 @@ final class HeldDeadLetters {
                 withdraw(tasks.loop(), message, targets.subList(0, index));
                 router.onHeld(queue, "queue '" + target.queue().name() + "' is at its length limit");
                 targetFull = true;
-                promising = false;
+                pendingSteps--;
                 drain();
             });
         };

@@ -157,14 +157,20 @@ public final class SessionAddressOperations implements AddressOperations {
         } else if (host.table().exchange(name) != null && !queueExists(name)) {
             session.topology().deleteExchange(name, false, callback);
         } else {
-            session.topology().deleteQueue(name, false, false, Callback.of(count -> callback.onSuccess(null), error -> {
-                if (error instanceof BrokerError.NotFound) {
-                    callback.onSuccess(null);
-                } else {
-                    callback.onFailure(error);
-                }
-            }));
+            session.topology().deleteQueue(name, false, false,
+                    ignoring(BrokerError.NotFound.class::isInstance, () -> callback.onSuccess(null), callback));
         }
+    }
+
+    /** Continues with {@code next} after a success or a harmless error, and otherwise fails the callback. */
+    private static <T> Callback<T> ignoring(Predicate<BrokerError> harmless, Runnable next, Callback<?> callback) {
+        return Callback.of(_ -> next.run(), error -> {
+            if (harmless.test(error)) {
+                next.run();
+            } else {
+                callback.onFailure(error);
+            }
+        });
     }
 
     /** Returns the topics that the session must delete when it closes. */
@@ -185,16 +191,10 @@ public final class SessionAddressOperations implements AddressOperations {
         Map<String, @Nullable Object> arguments = new HashMap<>(given);
         arguments.put(QueueSpec.AUTO_CREATED, true);
         QueueSpec queue = new QueueSpec(name, true, false, false, arguments);
-        Callback<TopologyOperations.QueueStatus> declared = Callback.of(
-                status -> callback.onSuccess(null),
-                error -> {
-                    // Another client created the queue first, with different settings.
-                    if (error instanceof BrokerError.Inequivalent || error instanceof BrokerError.Locked) {
-                        callback.onSuccess(null);
-                    } else {
-                        callback.onFailure(error);
-                    }
-                });
+        // Another client may have created the queue first, with different settings.
+        Callback<TopologyOperations.QueueStatus> declared = ignoring(
+                error -> error instanceof BrokerError.Inequivalent || error instanceof BrokerError.Locked,
+                () -> callback.onSuccess(null), callback);
         if (given.containsKey(QueueSpec.SUBSCRIPTION_TOPIC)) {
             session.topology().declareAddressQueue(queue, declared);
         } else {
@@ -243,13 +243,7 @@ public final class SessionAddressOperations implements AddressOperations {
             declare.accept(found.queue().spec());
         } else {
             session.topology().deleteQueue(queue.name(), true, false,
-                    Callback.of(count -> declare.accept(queue), error -> {
-                        if (error instanceof BrokerError.NotFound) {
-                            declare.accept(queue);
-                        } else {
-                            callback.onFailure(error);
-                        }
-                    }));
+                    ignoring(BrokerError.NotFound.class::isInstance, () -> declare.accept(queue), callback));
         }
     }
 

@@ -4,6 +4,7 @@ import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.BrokerError.Kind;
 import io.sluicemq.api.message.MessageFilter;
 import io.sluicemq.broker.settings.options.QueueOptions.InvalidQueueArgumentException;
+import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.function.Function;
@@ -29,22 +30,17 @@ public record ArgumentReader(String queue, String virtualHost, Map<String, @Null
     }
 
     public @Nullable String text(String name) throws InvalidQueueArgumentException {
-        Object value = values.get(name);
-        if (value == null) {
-            return null;
-        }
-        if (value instanceof CharSequence text) {
-            return text.toString();
-        }
-        throw invalid(name, "expected a string, got '" + value + "'");
+        return switch (values.get(name)) {
+            case null -> null;
+            case CharSequence text -> text.toString();
+            case Object value -> throw invalid(name, "expected a string, got '" + value + "'");
+        };
     }
 
     String oneOf(String name, String fallback, String... allowed) throws InvalidQueueArgumentException {
         String text = text(name, fallback);
-        for (String each : allowed) {
-            if (each.equals(text)) {
-                return text;
-            }
+        if (List.of(allowed).contains(text)) {
+            return text;
         }
         throw invalid(name, "expected one of " + String.join(", ", allowed) + ", got '" + text + "'");
     }
@@ -76,14 +72,11 @@ public record ArgumentReader(String queue, String virtualHost, Map<String, @Null
     }
 
     public boolean flag(String name) throws InvalidQueueArgumentException {
-        Object value = values.get(name);
-        if (value == null) {
-            return false;
-        }
-        if (value instanceof Boolean flag) {
-            return flag;
-        }
-        throw invalid(name, "expected a boolean, got '" + value + "'");
+        return switch (values.get(name)) {
+            case null -> false;
+            case Boolean flag -> flag;
+            case Object value -> throw invalid(name, "expected a boolean, got '" + value + "'");
+        };
     }
 
     long number(String name, long fallback, long min, long max) throws InvalidQueueArgumentException {
