@@ -3,13 +3,18 @@ package io.sluicemq.base;
 import java.io.IOException;
 import java.security.GeneralSecurityException;
 import java.security.KeyStore;
+import java.security.PrivateKey;
 import java.security.cert.Certificate;
 import java.util.Collection;
+import java.util.List;
+import javax.net.ssl.KeyManager;
+import javax.net.ssl.KeyManagerFactory;
 import javax.net.ssl.SSLContext;
 import javax.net.ssl.TrustManager;
 import javax.net.ssl.TrustManagerFactory;
+import org.jspecify.annotations.Nullable;
 
-/** Makes the JDK's TLS implementation trust the given issuers, or those of the JVM if there are none. */
+/** Configures the JDK's TLS implementation. It trusts the given issuers, or those of the JVM if there are none. */
 public final class TrustStores {
 
     private TrustStores() {}
@@ -24,6 +29,19 @@ public final class TrustStores {
         TrustManagerFactory trust = TrustManagerFactory.getInstance(TrustManagerFactory.getDefaultAlgorithm());
         trust.init(issuers.isEmpty() ? null : store);
         return trust.getTrustManagers();
+    }
+
+    /** Returns the managers that present one identity, or none if the key is null. */
+    public static KeyManager[] keyManagers(@Nullable PrivateKey key, List<? extends Certificate> chain)
+            throws GeneralSecurityException, IOException {
+        KeyStore store = KeyStore.getInstance(KeyStore.getDefaultType());
+        store.load(null, null);
+        if (key != null) {
+            store.setKeyEntry("own", key, new char[0], chain.toArray(Certificate[]::new));
+        }
+        KeyManagerFactory keys = KeyManagerFactory.getInstance(KeyManagerFactory.getDefaultAlgorithm());
+        keys.init(store, new char[0]);
+        return keys.getKeyManagers();
     }
 
     /** Returns a context for a client that presents no certificate. */

@@ -1,9 +1,9 @@
 package io.sluicemq.dist;
 
+import io.sluicemq.cli.CliCommand;
 import io.sluicemq.server.ServeOptions;
 import java.io.BufferedReader;
 import java.io.IOException;
-import java.io.PrintWriter;
 import java.lang.management.ManagementFactory;
 import java.net.URISyntaxException;
 import java.nio.file.AccessDeniedException;
@@ -12,11 +12,8 @@ import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.concurrent.Callable;
 import java.util.concurrent.TimeUnit;
 import picocli.CommandLine.Command;
-import picocli.CommandLine.Model.CommandSpec;
-import picocli.CommandLine.Spec;
 
 /**
  * {@code sluicemq aot-cache}: runs a temporary broker to record an AOT cache (JEP 483 and 514), which halves the
@@ -24,7 +21,6 @@ import picocli.CommandLine.Spec;
  */
 @Command(
         name = "aot-cache",
-        mixinStandardHelpOptions = true,
         description = "Create a JVM ahead-of-time cache for faster startup.",
         footer = {
             "",
@@ -32,15 +28,12 @@ import picocli.CommandLine.Spec;
             "SluiceMQ or Java: the JVM ignores a stale cache. Delete the file to disable the cache.",
             "Exit codes: 0 success, 1 failure."
         })
-final class AotCacheCommand implements Callable<Integer> {
+final class AotCacheCommand extends CliCommand {
 
     /** {@code bin/sluicemq} looks for this file in {@code lib}. */
     private static final String CACHE = "sluicemq.aot";
 
     private static final long TIMEOUT_SECONDS = 120;
-
-    @Spec
-    private CommandSpec spec;
 
     @Override
     public Integer call() throws IOException, InterruptedException, URISyntaxException {
@@ -83,8 +76,7 @@ final class AotCacheCommand implements Callable<Integer> {
         }
         Files.setPosixFilePermissions(temp, Files.getPosixFilePermissions(jar));
         Files.move(temp, cache, StandardCopyOption.ATOMIC_MOVE, StandardCopyOption.REPLACE_EXISTING);
-        PrintWriter out = spec.commandLine().getOut();
-        out.println("Created " + cache + " (" + (Files.size(cache) >> 20) + " MiB) for Java " + Runtime.version());
+        out().println("Created " + cache + " (" + (Files.size(cache) >> 20) + " MiB) for Java " + Runtime.version());
         return 0;
     }
 
@@ -103,7 +95,7 @@ final class AotCacheCommand implements Callable<Integer> {
     }
 
     private int fail(String reason) {
-        spec.commandLine().getErr().println(spec.qualifiedName() + ": " + reason);
+        err().println(spec.qualifiedName() + ": " + reason);
         return 1;
     }
 }

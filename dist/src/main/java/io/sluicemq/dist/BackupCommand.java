@@ -1,20 +1,17 @@
 package io.sluicemq.dist;
 
+import io.sluicemq.cli.CliCommand;
 import io.sluicemq.server.BrokerFiles;
 import io.sluicemq.server.data.DataDirectoryBackup;
 import java.nio.file.Path;
-import java.util.concurrent.Callable;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
-import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
-import picocli.CommandLine.Spec;
 
 /** {@code sluicemq backup}: an online backup of a data directory. */
 @Command(
         name = "backup",
-        mixinStandardHelpOptions = true,
         description = "Back up the data directory of a running or stopped broker.",
         footer = {
             "",
@@ -24,10 +21,7 @@ import picocli.CommandLine.Spec;
             "",
             "  sluicemq backup backups/monday"
         })
-final class BackupCommand implements Callable<Integer> {
-
-    @Spec
-    private CommandSpec spec;
+final class BackupCommand extends CliCommand {
 
     @Option(names = "--data", paramLabel = "DIR", description = LocalBroker.DATA_HELP)
     private @Nullable Path data;
@@ -47,6 +41,6 @@ final class BackupCommand implements Callable<Integer> {
     public Integer call() {
         BrokerFiles files = LocalBroker.files(spec, null, data);
         return DataDirectoryBackup.run(files.data(), target, usersFile == null ? files.usersFile() : usersFile,
-                allowStale, spec.commandLine().getOut(), spec.commandLine().getErr());
+                allowStale, out(), err());
     }
 }

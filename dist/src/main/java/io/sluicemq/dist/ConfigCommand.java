@@ -2,7 +2,6 @@ package io.sluicemq.dist;
 
 import io.sluicemq.cli.CommandGroup;
 import io.sluicemq.server.ConfigInspector;
-import java.io.PrintWriter;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Parameters;
@@ -10,21 +9,11 @@ import picocli.CommandLine.Parameters;
 /** {@code sluicemq config}: inspects a configuration without starting a broker. */
 @Command(
         name = "config",
-        mixinStandardHelpOptions = true,
         description = "Validate and explain the configuration.",
-        synopsisSubcommandLabel = "COMMAND",
         footer = {"",
             "'sluicemq config COMMAND --help' lists the options of a command;"
                     + " docs/reference/configuration.md has all keys."})
 final class ConfigCommand extends CommandGroup {
-
-    private PrintWriter out() {
-        return spec.commandLine().getOut();
-    }
-
-    private PrintWriter err() {
-        return spec.commandLine().getErr();
-    }
 
     @Command(
             name = "check",

@@ -1,28 +1,24 @@
 package io.sluicemq.dist;
 
+import io.sluicemq.cli.CliCommand;
 import io.sluicemq.cli.demo.DemoTraffic;
 import io.sluicemq.server.SluiceMQ;
 import io.sluicemq.server.StartupException;
 import java.io.IOException;
 import java.io.InputStream;
-import java.io.PrintWriter;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Objects;
-import java.util.concurrent.Callable;
 import java.util.concurrent.CompletableFuture;
 import picocli.CommandLine.Command;
-import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Option;
-import picocli.CommandLine.Spec;
 
 /** {@code sluicemq demo}. It ignores the environment's configuration, so it cannot affect a real broker. */
 @Command(
         name = "demo",
-        mixinStandardHelpOptions = true,
         description = "Run a temporary broker with traffic and incidents to explore.",
         footer = {"", "The broker listens on loopback. Ctrl-C stops it and deletes its data.", "", "  sluicemq demo"})
-final class DemoCommand implements Callable<Integer> {
+final class DemoCommand extends CliCommand {
 
     private static final String GUIDE = """
             Console: {url}/#/flow (user guest, password guest)
@@ -47,9 +43,6 @@ final class DemoCommand implements Callable<Integer> {
 
             Press Ctrl-C to stop the broker and delete its data.""";
 
-    @Spec
-    private CommandSpec spec;
-
     @Option(names = "--http-port", paramLabel = "PORT", description = "Port of the console (default: a free one).")
     private int httpPort;
 
@@ -61,16 +54,15 @@ final class DemoCommand implements Callable<Integer> {
             stop.complete(0);
             deleted.join();
         }));
-        PrintWriter err = spec.commandLine().getErr();
         try (TemporaryDirectory directory = TemporaryDirectory.create("sluicemq-demo-");
                 SluiceMQ broker = start(directory.path());
-                DemoTraffic _ = new DemoTraffic(broker.amqpPort(), err)) {
-            spec.commandLine().getOut().println(
+                DemoTraffic _ = new DemoTraffic(broker.amqpPort(), err())) {
+            out().println(
                     GUIDE.replace("{url}", broker.httpUri().orElseThrow()).replace("{amqp}", broker.amqpUri()));
             broker.failure().thenRun(() -> stop.complete(1));
             return stop.join();
         } catch (StartupException e) {
-            err.println(spec.qualifiedName() + ": " + e.getMessage());
+            err().println(spec.qualifiedName() + ": " + e.getMessage());
             return 1;
         } finally {
             deleted.complete(true);

@@ -1,19 +1,16 @@
 package io.sluicemq.dist;
 
+import io.sluicemq.cli.CliCommand;
 import io.sluicemq.server.data.DataDirectoryRecovery;
 import java.io.IOException;
 import java.nio.file.Path;
-import java.util.concurrent.Callable;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
-import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Option;
-import picocli.CommandLine.Spec;
 
 /** {@code sluicemq cluster force-recover}, which works on the files of a stopped node. */
 @Command(
         name = "force-recover",
-        mixinStandardHelpOptions = true,
         description = "Create a new cluster from one stopped member.",
         footer = {
             "",
@@ -22,9 +19,7 @@ import picocli.CommandLine.Spec;
             "",
             "  sluicemq cluster force-recover --yes"
         })
-final class ForceRecoverCommand implements Callable<Integer> {
-    @Spec
-    private CommandSpec spec;
+final class ForceRecoverCommand extends CliCommand {
 
     @Option(names = "--data", paramLabel = "DIR", description = LocalBroker.DATA_HELP)
     private @Nullable Path data;
@@ -34,7 +29,6 @@ final class ForceRecoverCommand implements Callable<Integer> {
 
     @Override
     public Integer call() throws IOException {
-        return DataDirectoryRecovery.run(LocalBroker.dataToModify(spec, data),
-                confirmed, spec.commandLine().getOut(), spec.commandLine().getErr());
+        return DataDirectoryRecovery.run(LocalBroker.dataToModify(spec, data), confirmed, out(), err());
     }
 }

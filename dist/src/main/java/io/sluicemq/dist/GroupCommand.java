@@ -15,9 +15,7 @@ import picocli.CommandLine.Parameters;
 /** {@code sluicemq group}: like {@link UserCommand}, with which it shares most subcommands. */
 @Command(
         name = "group",
-        mixinStandardHelpOptions = true,
         description = "Manage groups, with or without a running broker.",
-        synopsisSubcommandLabel = "COMMAND",
         subcommands = {
             GroupCommand.AddGroup.class,
             UserCommand.AlterUser.class,

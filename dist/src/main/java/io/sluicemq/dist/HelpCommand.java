@@ -1,24 +1,18 @@
 package io.sluicemq.dist;
 
+import io.sluicemq.cli.CliCommand;
 import java.util.List;
-import java.util.concurrent.Callable;
 import picocli.CommandLine;
 import picocli.CommandLine.Command;
-import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Parameters;
-import picocli.CommandLine.Spec;
 import picocli.CommandLine.UnmatchedArgumentException;
 
 /** {@code sluicemq help}: equivalent to a command's {@code --help}. */
 @Command(
         name = "help",
-        mixinStandardHelpOptions = true,
         description = "Show help for a command.",
         footer = {"", "  sluicemq help declare queue"})
-final class HelpCommand implements Callable<Integer> {
-
-    @Spec
-    private CommandSpec spec;
+final class HelpCommand extends CliCommand {
 
     @Parameters(arity = "0..*", paramLabel = "COMMAND", description = "The command (default: list all commands).")
     private List<String> words = List.of();
@@ -33,7 +27,7 @@ final class HelpCommand implements Callable<Integer> {
             }
             at = next;
         }
-        at.usage(spec.commandLine().getOut());
+        at.usage(out());
         return 0;
     }
 }

@@ -16,10 +16,9 @@ import picocli.CommandLine.TypeConversionException;
 /** {@code sluicemq journal verify}, {@code dump} and {@code repair} for a stopped broker, and {@code compact}. */
 @Command(
         name = "journal",
-        mixinStandardHelpOptions = true,
+
         description = "Inspect or repair a stopped broker's journal, or compact a running one's.",
         subcommands = CompactJournalCommand.class,
-        synopsisSubcommandLabel = "COMMAND",
         footer = {
             "",
             "DIR is the broker's data directory or a directory of .log segment files.",
@@ -47,8 +46,7 @@ final class JournalCommand extends CommandGroup {
             })
     int verify(@Parameters(arity = "0..1", paramLabel = "DIR",
             description = "Data or segment directory.") @Nullable Path dir) {
-        return DataDirectoryInspector.verify(
-                LocalBroker.data(spec, dir), spec.commandLine().getOut(), spec.commandLine().getErr());
+        return DataDirectoryInspector.verify(LocalBroker.data(spec, dir), out(), err());
     }
 
     @Command(
@@ -74,8 +72,7 @@ final class JournalCommand extends CommandGroup {
                     description = "Start position; decimal, or hexadecimal with 0x (default: 0).") long from,
             @Option(names = "--payload",
                     description = "Also print each record's payload in hexadecimal.") boolean payload) {
-        return DataDirectoryInspector.dump(
-                LocalBroker.data(spec, dir), from, payload, spec.commandLine().getOut(), spec.commandLine().getErr());
+        return DataDirectoryInspector.dump(LocalBroker.data(spec, dir), from, payload, out(), err());
     }
 
     @Command(
@@ -99,9 +96,7 @@ final class JournalCommand extends CommandGroup {
                     description = "Virtual host for lost+found queues "
                             + "(default: the only one in use, or /).") @Nullable String virtualHost)
             throws IOException {
-        return DataDirectoryRepair.run(
-                LocalBroker.dataToModify(spec, dir), dryRun, virtualHost, spec.commandLine().getOut(),
-                spec.commandLine().getErr());
+        return DataDirectoryRepair.run(LocalBroker.dataToModify(spec, dir), dryRun, virtualHost, out(), err());
     }
 
     /** Does not treat a leading zero as octal, because segment names are zero-padded. */

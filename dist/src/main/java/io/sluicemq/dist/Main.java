@@ -52,7 +52,7 @@ import picocli.CommandLine.Spec;
 @Command(
         name = "sluicemq",
         mixinStandardHelpOptions = true,
-        versionProvider = VersionProvider.class,
+        versionProvider = VersionCommand.class,
         description = "SluiceMQ, a message broker designed around flow control.",
         synopsisSubcommandLabel = "COMMAND",
         footer = {

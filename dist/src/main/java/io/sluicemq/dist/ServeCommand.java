@@ -1,16 +1,13 @@
 package io.sluicemq.dist;
 
+import io.sluicemq.cli.CliCommand;
 import io.sluicemq.server.StandaloneServer;
-import java.util.concurrent.Callable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
-import picocli.CommandLine.Model.CommandSpec;
-import picocli.CommandLine.Spec;
 
 /** {@code sluicemq serve}. Exit codes: 0 clean shutdown, 1 failure, 2 invalid option or configuration. */
 @Command(
         name = "serve",
-        mixinStandardHelpOptions = true,
         description = "Run a broker until Ctrl-C or SIGTERM.",
         footer = {
             "",
@@ -24,19 +21,13 @@ import picocli.CommandLine.Spec;
             "  sluicemq serve --config /etc/sluicemq.yaml",
             "  sluicemq serve --set limits.message-memory=1GiB"
         })
-final class ServeCommand implements Callable<Integer> {
-
-    @Spec
-    private CommandSpec spec;
+final class ServeCommand extends CliCommand {
 
     @Mixin
     private ConfigOptionsMixin selection;
 
     @Override
     public Integer call() {
-        return StandaloneServer.run(
-                selection.options(),
-                spec.commandLine().getOut(),
-                spec.commandLine().getErr());
+        return StandaloneServer.run(selection.options(), out(), err());
     }
 }

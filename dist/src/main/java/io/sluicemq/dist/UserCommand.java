@@ -43,9 +43,7 @@ import picocli.CommandLine.Spec.Target;
  */
 @Command(
         name = "user",
-        mixinStandardHelpOptions = true,
         description = "Manage users, with or without a running broker.",
-        synopsisSubcommandLabel = "COMMAND",
         subcommands = {
             UserCommand.AddUser.class,
             UserCommand.ChangePassword.class,
@@ -96,7 +94,7 @@ final class UserCommand extends CommandGroup {
         int edit(ToIntFunction<UsersFileEditor> edit) {
             boolean group = spec.parent().userObject() instanceof GroupCommand;
             BrokerFiles files = LocalBroker.files(spec, config, data);
-            return edit.applyAsInt(UsersFileEditor.of(group ? AccountKind.GROUP : AccountKind.USER,
+            return edit.applyAsInt(new UsersFileEditor(group ? AccountKind.GROUP : AccountKind.USER,
                     usersFile == null ? files.usersFile() : usersFile, files.data(),
                     Files.notExists(files.data().resolve(DataDirectory.JOURNAL_MARKER)),
                     spec.commandLine().getOut(), spec.commandLine().getErr()));

@@ -54,11 +54,6 @@ public final class AdminSocket implements AutoCloseable {
         this.waiter = Thread.ofPlatform().daemon().name("sluicemq-admin").unstarted(() -> awaitClient(options, api));
     }
 
-    /** Opens the socket with the default timeouts of the HTTP server. */
-    public static AdminSocket open(Path directory, Supplier<HttpApi.Responder> api) throws IOException {
-        return open(directory, 0, api);
-    }
-
     /** @param maxRequestBytes the limit of the HTTP port, which applies to the socket if it exceeds the default */
     public static AdminSocket open(Path directory, int maxRequestBytes, Supplier<HttpApi.Responder> api)
             throws IOException {

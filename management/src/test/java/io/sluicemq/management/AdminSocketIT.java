@@ -47,7 +47,7 @@ class AdminSocketIT {
 
     @Test
     void shouldServeRequestsAndRemoveItsFile() throws Exception {
-        try (AdminSocket socket = AdminSocket.open(directory, () -> AdminSocketIT::echo)) {
+        try (AdminSocket socket = AdminSocket.open(directory, 0, () -> AdminSocketIT::echo)) {
             assertThat(request("ä line")).isEqualTo("ä line");
             assertThat(request("x".repeat(50_000))).hasSize(50_000);
             assertThat(PosixFilePermissions.toString(Files.getPosixFilePermissions(socket.file())))
@@ -67,10 +67,10 @@ class AdminSocketIT {
             starts.incrementAndGet();
             return request -> ApiResponse.of(JSON.createObjectNode().put("text", request.peer().address()));
         };
-        AdminSocket.open(directory, api).close();
+        AdminSocket.open(directory, 0, api).close();
         assertThat(starts).hasValue(0);
 
-        try (AdminSocket _ = AdminSocket.open(directory, api)) {
+        try (AdminSocket _ = AdminSocket.open(directory, 0, api)) {
             assertThat(List.of(request("a"), request("b"))).containsOnly("admin socket");
         }
         assertThat(starts).hasValue(1);
@@ -80,7 +80,7 @@ class AdminSocketIT {
     void shouldCompleteRequestsInAnyOrder() throws Exception {
         CompletableFuture<Void> arrived = new CompletableFuture<>();
         CompletableFuture<ApiResponse> slow = new CompletableFuture<>();
-        try (AdminSocket _ = AdminSocket.open(directory,
+        try (AdminSocket _ = AdminSocket.open(directory, 0,
                 () -> request -> arrived.complete(null) ? slow.join() : echo(request))) {
             FutureTask<String> first = new FutureTask<>(() -> request("slow"));
             Thread.startVirtualThread(first);
@@ -102,7 +102,7 @@ class AdminSocketIT {
             case "/truncated" -> ApiResponse.of(ApiResponse.JSON, "[1,".getBytes(StandardCharsets.UTF_8));
             default -> echo(request);
         };
-        try (AdminSocket socket = AdminSocket.open(directory, () -> api)) {
+        try (AdminSocket socket = AdminSocket.open(directory, 0, () -> api)) {
             AdminSocketClient.Response wrong = AdminSocketClient.request(directory, "GET", "/wrong", null);
             assertThat(wrong.isSuccess()).isFalse();
             assertThat(wrong.reason()).isEqualTo("no such thing");
@@ -129,7 +129,7 @@ class AdminSocketIT {
                 .isInstanceOf(AdminSocketUnreachableException.class)
                 .hasMessage("no broker is running on " + directory + ": connection refused at " + file);
 
-        try (AdminSocket socket = AdminSocket.open(directory, () -> AdminSocketIT::echo)) {
+        try (AdminSocket socket = AdminSocket.open(directory, 0, () -> AdminSocketIT::echo)) {
             assertThat(request("here")).isEqualTo("here");
             assertThat(names()).containsExactly("admin.sock");
             assertThat(socket.file()).isEqualTo(file);
@@ -186,7 +186,7 @@ class AdminSocketIT {
         }
         Path tooDeep = Files.createDirectories(deep);
 
-        assertThatThrownBy(() -> AdminSocket.open(tooDeep, () -> AdminSocketIT::echo))
+        assertThatThrownBy(() -> AdminSocket.open(tooDeep, 0, () -> AdminSocketIT::echo))
                 .isInstanceOf(IOException.class)
                 .hasMessageContaining("too long");
         assertThat(tooDeep).isEmptyDirectory();

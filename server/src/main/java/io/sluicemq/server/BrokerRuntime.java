@@ -5,7 +5,6 @@ import io.sluicemq.api.admin.ClusterAdmin;
 import io.sluicemq.api.admin.ClusterUnavailableException;
 import io.sluicemq.api.admin.NotReadyReason;
 import io.sluicemq.api.admin.ServerAdmin.ListenerView;
-import io.sluicemq.api.admin.StorageWarning;
 import io.sluicemq.api.blocking.BlockingEpisodes;
 import io.sluicemq.api.link.LinkAdmin;
 import io.sluicemq.base.LogEvent;
@@ -13,7 +12,6 @@ import io.sluicemq.base.TaskFailureHandler;
 import io.sluicemq.base.option.HostPort;
 import io.sluicemq.base.resource.ResourceRegistry;
 import io.sluicemq.base.resource.ResourceUsage;
-import io.sluicemq.management.http.ShardTunnel;
 import io.sluicemq.protocol.artemis.CoreClusterView;
 import io.sluicemq.server.config.ClusterConfig;
 import io.sluicemq.server.config.LimitsConfig;
@@ -163,7 +161,7 @@ final class BrokerRuntime {
     void attach(EngineRuntime next, @Nullable Epoch epoch) {
         next.setParameterLinks(settings().parameterLinks());
         serving = next;
-        settings().setEpoch(epoch);
+        settings().documents().setEpoch(epoch);
         if (!data().isTemporary()) {
             ActivitySaver saver = new ActivitySaver(this, next);
             saver.start();
@@ -180,7 +178,7 @@ final class BrokerRuntime {
     /** Called after an epoch has ended and before its event loops stop, even if its engine was never attached. */
     void detach() {
         saveActivity();
-        settings().setEpoch(null);
+        settings().documents().setEpoch(null);
         serving = null;
     }
 
@@ -199,7 +197,6 @@ final class BrokerRuntime {
         HostPort forward = new HostPort(cluster.options().bindHost(), cluster.ownAddress().forwardPort());
         String key = "cluster.nodes." + cluster.options().node() + ".forward-port";
         node.start(bind(node.loops(), forward, cluster.serverTls(), ClientPolicy.DEFAULT, key));
-        management.forwardWith(node.forwarder());
         openManagement(EngineProxy.of(BrokerAdmin.class, this, EngineRuntime::operations), node.loops());
         if (cluster.serverTls() != null) {
             ConfigReloader.warnIfExpiring("cluster", cluster.serverTls());
@@ -263,12 +260,8 @@ final class BrokerRuntime {
         return sockets;
     }
 
-    ShardTunnel shardTunnel() {
-        return management.shardTunnel();
-    }
-
-    void replaceHttpTls(TlsServerContext tls) {
-        management.replaceHttpTls(tls);
+    ManagementEndpoints management() {
+        return management;
     }
 
     /** After a journal failure the broker can no longer guarantee durability, so it stops. */
@@ -408,10 +401,6 @@ final class BrokerRuntime {
         return failure.copy();
     }
 
-    List<StorageWarning> storageWarnings() {
-        return serving().map(EngineRuntime::storageWarnings).orElse(List.of());
-    }
-
     long failedTasks() {
         return failures.count();
     }
@@ -421,12 +410,8 @@ final class BrokerRuntime {
         List<ListenerView> views = new ArrayList<>();
         config().listeners().forEach(each -> views.add(new ListenerView(
                 each.name(), each.scheme(), each.address().host(), listener(each.name()).address().getPort())));
-        httpView().ifPresent(views::add);
+        management.httpView().ifPresent(views::add);
         return views;
-    }
-
-    Optional<ListenerView> httpView() {
-        return management.httpView();
     }
 
     static <T> T await(CompletableFuture<T> future, String action) {

@@ -50,7 +50,8 @@ final class ClusterNode implements ClusterListener {
     private final ExecutorService lifecycle = Executors.newSingleThreadExecutor(
             Thread.ofPlatform().daemon().name("sluicemq-node").factory());
     private final AtomicBoolean documentsChanged = new AtomicBoolean();
-    private final LeaderForwarder forwarder = new LeaderForwarder(this::isFollower, this::callLeader);
+    private final LeaderForwarder forwarder = new LeaderForwarder(
+            () -> router().isFollower(), (request, timeout) -> cluster().callLeader(request, timeout));
     private final ClusterBlockRecorder blocks;
     private ClusterConfig config;
     private @Nullable ClientRouter router;
@@ -128,18 +129,10 @@ final class ClusterNode implements ClusterListener {
         return Objects.requireNonNull(router);
     }
 
-    private boolean isFollower() {
-        return router().isFollower();
-    }
-
-    private byte[] callLeader(byte[] request, Duration timeout) throws IOException {
-        return cluster().callLeader(request, timeout);
-    }
-
     /** Explains why this node has no engine. */
     ClusterUnavailableException unavailable() {
         ClusterStatus status = cluster().status();
-        String role = isFollower()
+        String role = router().isFollower()
                 ? "this node is a follower; the leader is " + status.leader()
                 : "this node is recovering the journal to become the leader";
         return new ClusterUnavailableException(status.reason().isEmpty() ? role : status.reason(), null);
@@ -220,7 +213,7 @@ final class ClusterNode implements ClusterListener {
     /** A leader's lifecycle thread is busy with its epoch, but a leader applies its own changes directly. */
     @Override
     public void awaitDocuments() {
-        if (isFollower()) {
+        if (router().isFollower()) {
             BrokerRuntime.await(CompletableFuture.runAsync(() -> {}, lifecycle), "applying the replicated settings");
         }
     }

@@ -164,7 +164,7 @@ final class ConfigReloader {
         });
         TlsServerContext ofHttp = next.httpTls();
         if (ofHttp != null && httpTls != null && !ofHttp.isEquivalentTo(httpTls)) {
-            runtime.replaceHttpTls(ofHttp);
+            runtime.management().replaceHttpTls(ofHttp);
             httpTls = ofHttp;
             applied.add(HTTP_TLS);
             LogEvent.CERTIFICATE_RENEWED.log(LOG, "Reloaded TLS files of HTTP: {}", ofHttp);

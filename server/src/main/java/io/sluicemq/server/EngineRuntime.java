@@ -112,7 +112,7 @@ final class EngineRuntime {
     /** Opens a journal that is not replicated. */
     static EngineRuntime open(DataDirectory data, ServerConfig config) throws DataDirectoryException {
         RecoveredBrokerState store = JournalLoader.open(data, config);
-        return new EngineRuntime(store, SegmentQuarantine.watch(data, store.journal()));
+        return new EngineRuntime(store, SegmentQuarantine.watch(data, store.journal(), _ -> {}));
     }
 
     /**

@@ -143,7 +143,7 @@ final class LocalServerAdmin implements ServerAdmin {
 
     @Override
     public List<StorageWarning> storageWarnings() {
-        return broker.storageWarnings();
+        return broker.serving().map(EngineRuntime::storageWarnings).orElse(List.of());
     }
 
     @Override

@@ -10,7 +10,6 @@ import io.sluicemq.management.console.ConsoleHttpRoutes;
 import io.sluicemq.management.http.HttpApi;
 import io.sluicemq.management.http.HttpOptions;
 import io.sluicemq.management.http.HttpServer;
-import io.sluicemq.management.http.LeaderForwarder;
 import io.sluicemq.management.http.ShardTunnel;
 import io.sluicemq.management.http.route.HttpRoute;
 import io.sluicemq.management.metrics.HealthHttpRoutes;
@@ -47,8 +46,6 @@ final class ManagementEndpoints {
     private volatile @Nullable HttpServer http;
 
     private @Nullable MetricsHttpRoutes metrics;
-    /** Null for a single broker. */
-    private @Nullable LeaderForwarder forwarder;
     /** Created on first use. The admin socket and forwarded requests need it even if HTTP is disabled. */
     private volatile @Nullable HttpApi api;
 
@@ -62,10 +59,6 @@ final class ManagementEndpoints {
         return shardTunnel;
     }
 
-    void forwardWith(LeaderForwarder clusterForwarder) {
-        forwarder = clusterForwarder;
-    }
-
     private synchronized HttpApi api(BrokerAdmin operations, LocalServerAdmin server) {
         if (api == null) {
             List<HttpRoute> routes = new ArrayList<>(metrics == null ? List.of() : metrics.routes());
@@ -74,7 +67,8 @@ final class ManagementEndpoints {
             routes.addAll(new RabbitMqHealthHttpRoutes(operations, server, probes).routes());
             routes.addAll(ConsoleHttpRoutes.routes(server::identityProviders));
             api = new HttpApi(operations, server, routes, new InternalHttpRoutes(runtime).routes(),
-                    defaultOptions().responseTimeout(), forwarder, started.shards() != null);
+                    defaultOptions().responseTimeout(), runtime.node().map(ClusterNode::forwarder).orElse(null),
+                    started.shards() != null);
         }
         return api;
     }
@@ -120,9 +114,7 @@ final class ManagementEndpoints {
         if (data == null) {
             return;
         }
-        if (forwarder != null) {
-            forwarder.start(() -> api(operations, server)::respondLocally);
-        }
+        runtime.node().ifPresent(node -> node.forwarder().start(() -> api(operations, server)::respondLocally));
         try {
             admin = AdminSocket.open(data, started.config().http().maxRequestSize(),
                     () -> api(operations, server)::respond);

@@ -7,7 +7,6 @@ import io.sluicemq.api.admin.ServerMetricsSnapshot;
 import io.sluicemq.api.admin.ServerMetricsSnapshot.JournalMetrics;
 import io.sluicemq.api.admin.ServerMetricsSnapshot.ListenerMetrics;
 import io.sluicemq.api.admin.ServerMetricsSnapshot.PolicyMetrics;
-import io.sluicemq.api.admin.ServerMetricsSnapshot.ReadDelayMetrics;
 import io.sluicemq.api.link.LinkStatus;
 import io.sluicemq.base.resource.ResourceUsage;
 import io.sluicemq.protocol.common.jms.MessageIdAliases;
@@ -28,19 +27,14 @@ import java.util.stream.Collectors;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** Collects listener, event loop, storage and policy metrics. Immutable; must not be called on an event loop. */
-final class ServerMetricsCollector {
+/**
+ * Collects listener, event loop, storage and policy metrics. Must not be called on an event loop.
+ *
+ * @param nodeLoops the event loops to report while no engine runs
+ */
+record ServerMetricsCollector(BrokerRuntime runtime, NettyLoopGroup nodeLoops) {
 
     private static final Logger LOG = LoggerFactory.getLogger(ServerMetricsCollector.class);
-
-    private final BrokerRuntime runtime;
-    private final NettyLoopGroup nodeLoops;
-
-    /** @param nodeLoops the event loops to report while no engine runs */
-    ServerMetricsCollector(BrokerRuntime runtime, NettyLoopGroup nodeLoops) {
-        this.runtime = runtime;
-        this.nodeLoops = nodeLoops;
-    }
 
     CompletableFuture<ServerMetricsSnapshot> collect() {
         return runtime.serving()
@@ -60,8 +54,7 @@ final class ServerMetricsCollector {
         List<ResourceUsage> resources = runtime.resourceUsage();
         return loops.readDelays().thenCombine(links, (delays, status) -> new ServerMetricsSnapshot(
                 counted, runtime.users().authenticator().failures(), runtime.failedTasks(), loops.bufferBytes(),
-                MessageIdAliases.sizeBytes(),
-                delays.stream().map(each -> new ReadDelayMetrics(each.count(), each.nanos())).toList(),
+                MessageIdAliases.sizeBytes(), delays,
                 journal.map(each -> of(each)), status, policies, runtime.users().authenticator().external().status(),
                 resources, runtime.reloader().tlsExpiries()));
     }

@@ -68,7 +68,7 @@ final class ShardRuntime implements CatalogReplica.Host {
 
     /** Registers the services and listeners, and then connects. The engine has no clients yet. */
     void start() {
-        runtime.shardTunnel().register(network());
+        runtime.management().shardTunnel().register(network());
         network().serve(RELOAD_SERVICE, (_, body) -> CompletableFuture.supplyAsync(
                 () -> ApiJson.bytes(runtime.settings().reconfigure(ApiJson.read(body))), ShardRuntime::startThread));
         network().serve(OUTCOME_SERVICE, (_, _) -> CompletableFuture.supplyAsync(

@@ -32,7 +32,6 @@ import io.sluicemq.server.users.UsersFileContents;
 import io.sluicemq.shard.ShardNode;
 import io.sluicemq.shard.catalog.Catalog;
 import io.sluicemq.shard.catalog.LocalShard;
-import io.sluicemq.store.replica.Epoch;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
@@ -139,11 +138,6 @@ final class SharedSettings {
     }
 
     // ---- cluster
-
-    /** @param epoch null while this node does not lead */
-    void setEpoch(@Nullable Epoch epoch) {
-        documents.setEpoch(epoch);
-    }
 
     /** The replicated documents of a new cluster. */
     Map<String, byte[]> initialDocuments() {
@@ -671,12 +665,6 @@ final class SharedSettings {
         catalogSettings = text;
     }
 
-    private void setState(State next) {
-        List<PolicyDefinition> reported = state.overriddenPolicies();
-        state = next;
-        warnOfOverriddenPolicies(reported);
-    }
-
     private void warnOfOverriddenPolicies(List<PolicyDefinition> reported) {
         for (PolicyDefinition policy : state.overriddenPolicies()) {
             if (!reported.contains(policy)) {
@@ -689,7 +677,9 @@ final class SharedSettings {
     private List<String> apply(State next) {
         AddressSettings before = effectiveConfig().addressSettings();
         AddressSettings after = next.effective().addressSettings();
-        setState(next);
+        List<PolicyDefinition> reported = state.overriddenPolicies();
+        state = next;
+        warnOfOverriddenPolicies(reported);
         EngineRuntime serving = runtime.serving().orElse(null);
         if (serving == null) {
             return List.of();

@@ -61,7 +61,7 @@ public final class SluiceMQ implements AutoCloseable {
 
     /** The HTTP endpoint, such as {@code http://127.0.0.1:15672}; empty if HTTP is disabled. */
     public Optional<String> httpUri() {
-        return runtime.httpView().map(SluiceMQ::uri);
+        return runtime.management().httpView().map(SluiceMQ::uri);
     }
 
     /** Completes with the cause if the broker stops itself after a journal failure; otherwise never completes. */

@@ -9,7 +9,6 @@ import io.sluicemq.base.option.Option;
 import io.sluicemq.broker.settings.AddressConfigKeys;
 import io.sluicemq.server.config.Amqp10ConfigKeys;
 import io.sluicemq.server.config.LimitConfigKeys;
-import io.sluicemq.server.config.ServerConfig;
 import io.sluicemq.server.config.ServerConfigKeys;
 import io.sluicemq.server.config.StorageConfigKeys;
 import io.sluicemq.server.config.address.VhostConfigKeys;
@@ -207,10 +206,6 @@ public final class SluiceMQBuilder {
     SluiceMQBuilder override(ReloadableConfig.ConfigOverride override) {
         overrides.add(override);
         return this;
-    }
-
-    ServerConfig toConfig() throws ConfigException {
-        return source().read().config();
     }
 
     ReloadableConfig source() {

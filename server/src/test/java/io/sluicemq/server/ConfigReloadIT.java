@@ -195,12 +195,12 @@ class ConfigReloadIT {
                 .virtualHosts("/", "orders")
                 .addressSettings(AddressOptions.match("a.#").maxSizeBytes(7).fullPolicy(AddressFullPolicy.FAIL))
                 .virtualHostLimit("orders", 1L << 30, null)
-                .toConfig();
+                .source().read().config();
 
         assertThat(config.addressSettings().limitsOf("a.b").policy()).isEqualTo(AddressFullPolicy.FAIL);
         assertThat(config.addressSettings().limitsOf("a.b").maxBytes()).isEqualTo(7);
         assertThat(config.virtualHostLimits().get("orders").maxBytes()).isEqualTo(1 << 30);
-        assertThatThrownBy(() -> SluiceMQ.builder().virtualHostLimit("ordres", 5L, null).toConfig())
+        assertThatThrownBy(() -> SluiceMQ.builder().virtualHostLimit("ordres", 5L, null).source().read().config())
                 .hasMessageContaining("virtual-host-limits[0].name is 'ordres', which does not exist");
     }
 

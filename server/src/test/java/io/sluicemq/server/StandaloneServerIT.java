@@ -228,7 +228,7 @@ class StandaloneServerIT {
                 .virtualHosts("/", "orders")
                 .user("ann", "secret")
                 .limit(LimitConfigKeys.MESSAGE_MEMORY, 20L << 20)
-                .toConfig();
+                .source().read().config();
         assertThat(StandaloneServer.startLine(config, List.of("ann")))
                 .startsWith(
                         "SluiceMQ " + ProductVersion.get() + " on Java " + Runtime.version() + ": I/O threads 3, heap ")

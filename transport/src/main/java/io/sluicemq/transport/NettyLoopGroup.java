@@ -14,6 +14,7 @@ import io.netty.channel.WriteBufferWaterMark;
 import io.netty.channel.epoll.EpollSocketChannelConfig;
 import io.netty.util.concurrent.DefaultThreadFactory;
 import io.netty.util.concurrent.EventExecutor;
+import io.sluicemq.api.admin.ServerMetricsSnapshot.ReadDelayMetrics;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.TaskFailureHandler;
 import java.time.Duration;
@@ -75,16 +76,13 @@ public final class NettyLoopGroup implements AutoCloseable {
         return loops.get(index);
     }
 
-    /** The number and total duration of one loop's read delays. */
-    public record ReadDelayStatistics(long count, long nanos) {}
-
     /** Collects the read delay statistics, ordered by loop index. */
-    public CompletableFuture<List<ReadDelayStatistics>> readDelays() {
-        List<CompletableFuture<ReadDelayStatistics>> parts = new ArrayList<>();
+    public CompletableFuture<List<ReadDelayMetrics>> readDelays() {
+        List<CompletableFuture<ReadDelayMetrics>> parts = new ArrayList<>();
         for (NettyLoop loop : loops) {
-            CompletableFuture<ReadDelayStatistics> part = new CompletableFuture<>();
+            CompletableFuture<ReadDelayMetrics> part = new CompletableFuture<>();
             loop.execute(
-                    () -> part.complete(new ReadDelayStatistics(loop.coalescer().count(), loop.coalescer().nanos())));
+                    () -> part.complete(new ReadDelayMetrics(loop.coalescer().count(), loop.coalescer().nanos())));
             parts.add(part);
         }
         return CompletableFuture.allOf(parts.toArray(CompletableFuture<?>[]::new))

@@ -54,16 +54,8 @@ public final class FieldValueConverter {
     public static @Nullable Object toField(@Nullable Object value, int depth) {
         return switch (value) {
             case null -> null;
-            case String text -> text;
-            case Boolean bool -> bool;
-            case Byte number -> number;
-            case Short number -> number;
-            case Integer number -> number;
-            case Long number -> number;
-            case Float number -> number;
-            case Double number -> number;
-            case UnsignedInteger number -> number;
-            case Binary binary -> binary;
+            case String _,Boolean _,Byte _,Short _,Integer _,Long _,Float _,Double _,UnsignedInteger _,Binary _ ->
+                value;
             case UnsignedLong number -> number.bits() < 0 ? number.toString() : (Object) number.bits();
             case BigDecimal number -> fits(number) ? number : number.toString();
             case Instant time -> timestamp(time);

@@ -12,7 +12,7 @@ import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import java.util.Base64;
 import java.util.LinkedHashMap;
-import java.util.Map;
+import java.util.SequencedMap;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
@@ -41,14 +41,7 @@ final class HttpAuthenticator {
     private final long ttlNanos;
     private final Duration timeout;
     private final byte[] key = CryptoFunctions.randomBytes(32);
-    private final Map<String, CachedLogin> cache = new LinkedHashMap<>() {
-        private static final long serialVersionUID = 1L;
-
-        @Override
-        protected boolean removeEldestEntry(Map.Entry<String, CachedLogin> eldest) {
-            return size() > MAX_CACHED;
-        }
-    };
+    private final SequencedMap<String, CachedLogin> cache = new LinkedHashMap<>();
 
     HttpAuthenticator(ServerAdmin server, Duration ttl, Duration timeout) {
         this.server = server;
@@ -77,8 +70,10 @@ final class HttpAuthenticator {
         }
         AdminLogin login = verify(credentials(authorization), peer);
         synchronized (this) {
-            cache.remove(cacheKey);
-            cache.put(cacheKey, new CachedLogin(login, System.nanoTime() + ttlNanos));
+            cache.putLast(cacheKey, new CachedLogin(login, System.nanoTime() + ttlNanos));
+            if (cache.size() > MAX_CACHED) {
+                cache.pollFirstEntry();
+            }
         }
         return login;
     }

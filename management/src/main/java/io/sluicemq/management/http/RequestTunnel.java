@@ -59,40 +59,35 @@ final class RequestTunnel {
 
         @Override
         public void writeTo(OutputStream out) throws IOException {
-            copyParts(peer, id, first, complete, out);
+            boolean flushed = false;
+            try {
+                out.write(first);
+                boolean confirm = complete;
+                byte[] part;
+                do {
+                    if (confirm) {
+                        out.flush();
+                        flushed = true;
+                    }
+                    part = call(peer, NEXT_PART, id, _ -> {});
+                    out.write(part, 0, part.length - 1);
+                    confirm = ForwardedResponse.needsConfirmation(part);
+                } while (!ForwardedResponse.isLast(part));
+            } catch (IOException e) {
+                if (flushed) {
+                    return; // the peer may have removed the messages, so the client must not discard them
+                }
+                try {
+                    call(peer, CANCEL, id, _ -> {}); // otherwise the peer holds the rest until its timeout
+                } catch (IOException notCancelled) {
+                    e.addSuppressed(notCancelled);
+                }
+                throw e;
+            }
         }
 
         @Override
         public void onSent(boolean sent) {} // the peer has learned it from the request for the next part
-    }
-
-    private static void copyParts(Call peer, String id, byte[] first, boolean complete, OutputStream out)
-            throws IOException {
-        boolean flushed = false;
-        try {
-            out.write(first);
-            boolean confirm = complete;
-            byte[] part;
-            do {
-                if (confirm) {
-                    out.flush();
-                    flushed = true;
-                }
-                part = call(peer, NEXT_PART, id, _ -> {});
-                out.write(part, 0, part.length - 1);
-                confirm = ForwardedResponse.needsConfirmation(part);
-            } while (!ForwardedResponse.isLast(part));
-        } catch (IOException e) {
-            if (flushed) {
-                return; // the peer may have removed the messages, so the client must not discard them
-            }
-            try {
-                call(peer, CANCEL, id, _ -> {}); // otherwise the peer holds the rest until its timeout
-            } catch (IOException notCancelled) {
-                e.addSuppressed(notCancelled);
-            }
-            throw e;
-        }
     }
 
     private static byte[] call(Call peer, int type, String id, ApiResponse.BodyWriter payload) throws IOException {

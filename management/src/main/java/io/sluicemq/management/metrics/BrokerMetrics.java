@@ -4,9 +4,11 @@ import static io.sluicemq.management.metrics.MetricDefinition.counter;
 import static io.sluicemq.management.metrics.MetricDefinition.gauge;
 import static io.sluicemq.management.metrics.MetricDefinition.histogram;
 
+import io.sluicemq.api.admin.BrokerOverview.LoopView;
 import io.sluicemq.api.admin.Counter;
 import io.sluicemq.api.admin.LimitsView;
 import io.sluicemq.api.admin.MetricsSnapshot.AddressMetrics;
+import io.sluicemq.api.admin.MetricsSnapshot.ProtocolMetrics;
 import io.sluicemq.api.admin.MetricsSnapshot.QueueMetrics;
 import io.sluicemq.api.admin.QueueView;
 import io.sluicemq.api.admin.ResourceAlarmView;
@@ -176,17 +178,11 @@ final class BrokerMetrics {
     private static List<MetricDefinition> clients() {
         return List.of(
                 gauge("sluicemq_connections", "Client connections, by protocol.",
-                        (data, points) -> data.broker().protocols()
-                                .forEach((name, counts) -> points.add(counts.connections(), name)))
-                        .by("protocol"),
+                        perProtocol(ProtocolMetrics::connections)).by("protocol"),
                 gauge("sluicemq_channels", "Channels or sessions, by protocol.",
-                        (data, points) -> data.broker().protocols()
-                                .forEach((name, counts) -> points.add(counts.channels(), name)))
-                        .by("protocol"),
+                        perProtocol(ProtocolMetrics::channels)).by("protocol"),
                 gauge("sluicemq_consumers", "Consumers, by protocol.",
-                        (data, points) -> data.broker().protocols()
-                                .forEach((name, counts) -> points.add(counts.consumers(), name)))
-                        .by("protocol"),
+                        perProtocol(ProtocolMetrics::consumers)).by("protocol"),
                 counter("sluicemq_slow_consumer_events_total",
                         "Slow-consumer detections, by action: `none`, `disconnect`, `disconnect-and-keep`, `block`,"
                                 + " `delete`, `keep` or `keep-for-owner`.",
@@ -220,6 +216,11 @@ final class BrokerMetrics {
                         perListener(ListenerMetrics::bytesOut)).by("listener"));
     }
 
+    private static Source perProtocol(ToLongFunction<ProtocolMetrics> value) {
+        return (data, points) -> data.broker().protocols()
+                .forEach((name, counts) -> points.add(value.applyAsLong(counts), name));
+    }
+
     private static Source perListener(ToLongFunction<ListenerMetrics> value) {
         return (data, points) -> data.server().listeners()
                 .forEach((name, counts) -> points.add(value.applyAsLong(counts), name));
@@ -228,17 +229,11 @@ final class BrokerMetrics {
     private static List<MetricDefinition> loops() {
         return List.of(
                 gauge("sluicemq_loop_lag_seconds", "Time the event loop took to respond to this scrape.",
-                        (data, points) -> data.broker().loops()
-                                .forEach(loop -> points.add(loop.lagNanos() / NANOS, loop(loop.index()))))
-                        .by("loop"),
+                        perLoop(loop -> loop.lagNanos() / NANOS)).by("loop"),
                 gauge("sluicemq_loop_connections", "Connections owned by the event loop.",
-                        (data, points) -> data.broker().loops()
-                                .forEach(loop -> points.add(loop.connections(), loop(loop.index()))))
-                        .by("loop"),
+                        perLoop(LoopView::connections)).by("loop"),
                 gauge("sluicemq_loop_queues", "Queues owned by the event loop.",
-                        (data, points) -> data.broker().loops()
-                                .forEach(loop -> points.add(loop.queues(), loop(loop.index()))))
-                        .by("loop"),
+                        perLoop(LoopView::queues)).by("loop"),
                 counter("sluicemq_loop_read_delays_total",
                         "Number of times the event loop delayed reads to batch input (`max-read-delay`).",
                         (data, points) -> readDelays(data, points, ServerMetricsSnapshot.ReadDelayMetrics::count, 1))
@@ -253,12 +248,13 @@ final class BrokerMetrics {
             MetricsScrapeData data, MetricSampleBuilder points,
             ToLongFunction<ServerMetricsSnapshot.ReadDelayMetrics> value, double perUnit) {
         for (int i = 0; i < data.server().readDelays().size(); i++) {
-            points.add(value.applyAsLong(data.server().readDelays().get(i)) / perUnit, loop(i));
+            points.add(value.applyAsLong(data.server().readDelays().get(i)) / perUnit, Integer.toString(i));
         }
     }
 
-    private static String loop(int index) {
-        return Integer.toString(index);
+    private static Source perLoop(ToDoubleFunction<LoopView> value) {
+        return (data, points) -> data.broker().loops()
+                .forEach(loop -> points.add(value.applyAsDouble(loop), Integer.toString(loop.index())));
     }
 
     private static List<MetricDefinition> journal() {

@@ -55,22 +55,11 @@ import tools.jackson.databind.JsonNode;
  * Serves {@code activemq.management}. A request names a resource and an attribute or operation in its headers, and has
  * the arguments as a JSON array in its body. The reply is a JSON array with the result.
  */
-final class ArtemisRequests {
+record ArtemisRequests(String brokerId, String version, UnaryOperator<String> filters, long startedMillis) {
 
     private static final byte TEXT_MESSAGE = 5;
     private static final int MAX_INFLATED_BYTES = 128 * 1024;
     private static final Pattern RESOURCE = Pattern.compile("(?:core\\.|jms\\.)?(queue|address)\\.(.+)");
-
-    private final String brokerId;
-    private final String version;
-    private final UnaryOperator<String> filters;
-    private final long startedMillis = System.currentTimeMillis();
-
-    ArtemisRequests(String brokerId, String version, UnaryOperator<String> filters) {
-        this.brokerId = brokerId;
-        this.version = version;
-        this.filters = filters;
-    }
 
     /** @param name the operation or attribute in lower case, without {@code get} or {@code is} */
     private record Call(PeerRequest request, String name, JsonNode arguments) {

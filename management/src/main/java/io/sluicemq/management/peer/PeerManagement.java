@@ -37,7 +37,7 @@ public final class PeerManagement implements ManagementService, AutoCloseable {
     /** @param filters translates a filter in Artemis' syntax to a JMS selector */
     public PeerManagement(BrokerAdmin admin, String brokerId, String version, UnaryOperator<String> filters) {
         this.admin = admin;
-        this.artemis = new ArtemisRequests(brokerId, version, filters);
+        this.artemis = new ArtemisRequests(brokerId, version, filters, System.currentTimeMillis());
         this.activeMq = new ActiveMqRequests(brokerId);
     }
 

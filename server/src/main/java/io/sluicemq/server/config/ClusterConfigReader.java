@@ -24,15 +24,12 @@ import io.sluicemq.transport.TlsServerContext;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.security.GeneralSecurityException;
-import java.security.KeyStore;
-import java.security.cert.X509Certificate;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
-import javax.net.ssl.KeyManagerFactory;
 import javax.net.ssl.X509ExtendedKeyManager;
 import javax.net.ssl.X509ExtendedTrustManager;
 import org.jspecify.annotations.Nullable;
@@ -160,7 +157,9 @@ public final class ClusterConfigReader {
             TlsFiles.Identity identity = TlsFiles.identity(certificate, key, passwords);
             clientTls = new LinkTlsConfig(
                     TlsFiles.trusted(ca, passwords.ca()), identity.chain(), identity.key(), serverTls.versions());
-            mutualTls = managers(clientTls);
+            mutualTls = new ClusterOptions.MutualTls(
+                    (X509ExtendedKeyManager) TrustStores.keyManagers(clientTls.key(), clientTls.chain())[0],
+                    (X509ExtendedTrustManager) TrustStores.managers(clientTls.trusted())[0]);
         } catch (TlsFileException e) {
             Option<Path> option = switch (e.part()) {
                 case CERTIFICATE -> ClusterConfigKeys.TLS_CERTIFICATE;
@@ -172,18 +171,6 @@ public final class ClusterConfigReader {
         } catch (GeneralSecurityException | IOException e) {
             report(tls.location(), "cluster.tls", "is invalid: " + e.getMessage());
         }
-    }
-
-    private static ClusterOptions.MutualTls managers(LinkTlsConfig tls) throws GeneralSecurityException, IOException {
-        char[] password = {};
-        KeyStore identity = KeyStore.getInstance(KeyStore.getDefaultType());
-        identity.load(null, null);
-        identity.setKeyEntry("node", tls.key(), password, tls.chain().toArray(X509Certificate[]::new));
-        KeyManagerFactory keys = KeyManagerFactory.getInstance(KeyManagerFactory.getDefaultAlgorithm());
-        keys.init(identity, password);
-        return new ClusterOptions.MutualTls(
-                (X509ExtendedKeyManager) keys.getKeyManagers()[0],
-                (X509ExtendedTrustManager) TrustStores.managers(tls.trusted())[0]);
     }
 
     private void report(ConfigLocation location, String key, String message) {

@@ -92,22 +92,19 @@ public final class DataDirectoryBackup {
         if (!ClusterDirectory.isMember(data)) {
             return true;
         }
-        if (!(request("POST", "/api/cluster/sync") instanceof String reason)) {
-            return true;
+        String reason;
+        try {
+            AdminSocketClient.Response response = AdminSocketClient.request(data, "POST", "/api/cluster/sync", null);
+            if (response.isSuccess()) {
+                return true;
+            }
+            reason = response.reason();
+        } catch (AdminSocketUnreachableException e) {
+            reason = e.getMessage();
         }
         err.println("sluicemq: this cluster member may lack confirmed messages (" + reason + ")"
                 + (allowStale ? "" : "; back up a member that follows a leader, or add --allow-stale"));
         return allowStale;
-    }
-
-    /** Returns why the running broker has not served the request, or null. */
-    private @Nullable String request(String method, String path) {
-        try {
-            AdminSocketClient.Response response = AdminSocketClient.request(data, method, path, null);
-            return response.isSuccess() ? null : response.reason();
-        } catch (AdminSocketUnreachableException e) {
-            return String.valueOf(e.getMessage());
-        }
     }
 
     static List<Path> list(Path directory) throws IOException {
@@ -161,15 +158,12 @@ public final class DataDirectoryBackup {
 
     /** A restored shard must not serve before it has compared its virtual hosts with the latest catalog. */
     private void copyCatalog() throws IOException {
-        if (readShard() instanceof LocalShard shard) {
-            UsersFile.replace(target.resolve(LocalShard.FILE).toAbsolutePath(), shard.withConfirmed(false).text());
-        }
-    }
-
-    private @Nullable LocalShard readShard() throws IOException {
         Path file = data.resolve(LocalShard.FILE);
         try {
-            return Files.exists(file) ? LocalShard.parse(Files.readAllBytes(file)) : null;
+            if (Files.exists(file)) {
+                UsersFile.replace(target.resolve(LocalShard.FILE).toAbsolutePath(),
+                        LocalShard.parse(Files.readAllBytes(file)).withConfirmed(false).text());
+            }
         } catch (IllegalArgumentException e) {
             throw new IOException(file + ": " + e.getMessage(), e);
         }

@@ -38,12 +38,11 @@ public final class SegmentQuarantine {
         this.directory = data.resolve("quarantine");
     }
 
-    /** Starts to observe a journal that has been recovered but not started. */
-    public static SegmentQuarantine watch(DataDirectory data, Journal journal) {
-        return watch(data, journal, file -> {});
-    }
-
-    /** @param onCorrupt receives the name of a corrupt file before the reader learns of the failure */
+    /**
+     * Starts to observe a journal that has been recovered but not started.
+     *
+     * @param onCorrupt receives the name of a corrupt file before the reader learns of the failure
+     */
     public static SegmentQuarantine watch(DataDirectory data, Journal journal, Consumer<String> onCorrupt) {
         SegmentQuarantine quarantine = new SegmentQuarantine(data.path());
         journal.setReadFailureListener(failure -> quarantine.onReadFailed(failure, onCorrupt));

@@ -20,12 +20,11 @@ import io.sluicemq.api.link.LinkPeerConfig;
 import io.sluicemq.api.link.LinkTlsConfig;
 import io.sluicemq.api.link.LinkUrl;
 import io.sluicemq.base.Loop;
+import io.sluicemq.base.TrustStores;
 import io.sluicemq.base.resource.Share;
 import java.io.IOException;
 import java.net.Socket;
 import java.security.GeneralSecurityException;
-import java.security.KeyStore;
-import java.security.cert.X509Certificate;
 import java.time.Duration;
 import java.util.Objects;
 import java.util.Set;
@@ -37,11 +36,9 @@ import java.util.concurrent.ThreadFactory;
 import java.util.concurrent.ThreadPoolExecutor;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
-import javax.net.ssl.KeyManagerFactory;
 import javax.net.ssl.SSLContext;
 import javax.net.ssl.SSLParameters;
 import javax.net.ssl.SSLSocket;
-import javax.net.ssl.TrustManagerFactory;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -145,27 +142,9 @@ final class RabbitMqLinkConnection implements Amqp091LinkClient.Connection {
     }
 
     private static SSLContext tlsContext(LinkTlsConfig tls) throws IOException, GeneralSecurityException {
-        KeyStore trusted = emptyStore();
-        for (X509Certificate each : tls.trusted()) {
-            trusted.setCertificateEntry("ca" + trusted.size(), each);
-        }
-        TrustManagerFactory trust = TrustManagerFactory.getInstance(TrustManagerFactory.getDefaultAlgorithm());
-        trust.init(tls.trusted().isEmpty() ? null : trusted);
-        KeyStore own = emptyStore();
-        if (tls.key() != null) {
-            own.setKeyEntry("link", tls.key(), new char[0], tls.chain().toArray(X509Certificate[]::new));
-        }
-        KeyManagerFactory keys = KeyManagerFactory.getInstance(KeyManagerFactory.getDefaultAlgorithm());
-        keys.init(own, new char[0]);
         SSLContext context = SSLContext.getInstance("TLS");
-        context.init(keys.getKeyManagers(), trust.getTrustManagers(), null);
+        context.init(TrustStores.keyManagers(tls.key(), tls.chain()), TrustStores.managers(tls.trusted()), null);
         return context;
-    }
-
-    private static KeyStore emptyStore() throws IOException, GeneralSecurityException {
-        KeyStore store = KeyStore.getInstance("PKCS12");
-        store.load(null, null);
-        return store;
     }
 
     static String describe(Throwable failure) {

@@ -64,7 +64,7 @@ public record UserEdit(
     }
 
     /** Hashes the new password, if any, and returns a function that applies the edit. */
-    UsersFile.UsersUpdate toUpdate() {
+    UnaryOperator<UsersFileContents> toUpdate() {
         UnaryOperator<StoredUser> update =
                 change == null ? UnaryOperator.identity() : UserRegistry.toUpdate(account, change);
         PermissionGrant grant = permissions == null ? null : UserRegistry.grant(permissions);

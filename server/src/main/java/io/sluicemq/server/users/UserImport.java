@@ -62,7 +62,7 @@ final class UserImport {
     }
 
     /** Hashes the new passwords, and returns a function that applies the definitions. */
-    static UsersFile.UsersUpdate toUpdate(List<UserDefinition> definitions) {
+    static UnaryOperator<UsersFileContents> toUpdate(List<UserDefinition> definitions) {
         var ofUsers = ofKind(definitions, AccountKind.USER).stream().map(UserImport::toUpdate).toList();
         var ofGroups = ofKind(definitions, AccountKind.GROUP).stream().map(UserImport::toUpdate).toList();
         return before -> {

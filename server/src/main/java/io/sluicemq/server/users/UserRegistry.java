@@ -243,7 +243,7 @@ public final class UserRegistry extends EditedAccounts implements UserDirectory,
         replace(config, state.stored, users, actor);
     }
 
-    private UsersFileContents replicate(UsersFile.UsersUpdate change) {
+    private UsersFileContents replicate(UnaryOperator<UsersFileContents> change) {
         UsersFileContents next = change.apply(state.stored == null ? UsersFileContents.empty() : state.stored);
         try {
             assemble(state.configured, next); // every node must be able to load what is committed
@@ -442,7 +442,7 @@ public final class UserRegistry extends EditedAccounts implements UserDirectory,
 
     @Override
     public void putAll(List<UserDefinition> definitions, String actor) {
-        UsersFile.UsersUpdate update = UserImport.toUpdate(definitions);
+        UnaryOperator<UsersFileContents> update = UserImport.toUpdate(definitions);
         synchronized (this) {
             store(actor, isReplicated(), users -> UserImport.requireUnique(state.configured, update.apply(users)));
         }
@@ -526,7 +526,7 @@ public final class UserRegistry extends EditedAccounts implements UserDirectory,
 
     /** Revokes the permissions of all stored users and groups in a deleted virtual host. */
     public synchronized void revokeAll(String virtualHost, String actor) {
-        UsersFile.UsersUpdate revoke = users -> users.map(user -> user.withPermissions(virtualHost, null));
+        UnaryOperator<UsersFileContents> revoke = users -> users.map(user -> user.withPermissions(virtualHost, null));
         if (state.stored != null && !revoke.apply(state.stored).equals(state.stored)) {
             store(actor, isReplicated(), revoke);
         }
@@ -540,7 +540,7 @@ public final class UserRegistry extends EditedAccounts implements UserDirectory,
     }
 
     private synchronized void change(
-            AccountKind kind, String name, String actor, boolean replicate, UsersFile.UsersUpdate change) {
+            AccountKind kind, String name, String actor, boolean replicate, UnaryOperator<UsersFileContents> change) {
         if (state.configured.of(kind).stream().anyMatch(user -> user.name().equals(name))) {
             throw new UserChangeException(UserChangeException.Reason.NOT_CHANGEABLE,
                     kind.describe(name) + " is defined in the broker's configuration and must be changed there");
@@ -548,8 +548,8 @@ public final class UserRegistry extends EditedAccounts implements UserDirectory,
         store(actor, replicate, change);
     }
 
-    private void store(String actor, boolean replicate, UsersFile.UsersUpdate update) {
-        UsersFile.UsersUpdate change = users -> requireKnownGroups(
+    private void store(String actor, boolean replicate, UnaryOperator<UsersFileContents> update) {
+        UnaryOperator<UsersFileContents> change = users -> requireKnownGroups(
                 state.configured, users, update.apply(hasOnlyGuest() ? DefaultGuest.addIfKept(users) : users));
         UsersFile file = state.file;
         if (file == null) {

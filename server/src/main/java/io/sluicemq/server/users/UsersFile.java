@@ -35,6 +35,7 @@ import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
 import java.util.TreeMap;
+import java.util.function.UnaryOperator;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -57,7 +58,7 @@ import org.jspecify.annotations.Nullable;
  * <p>Updates write, sync and rename a new file, so readers see the old or the new version even after a power failure.
  * A separate lock file serializes writers. Thread-safe; blocks on disk I/O.
  */
-public final class UsersFile {
+public record UsersFile(Path path) {
 
     private static final String LOCK = ".lock";
     private static final Object UPDATE_LOCK = new Object();
@@ -66,25 +67,8 @@ public final class UsersFile {
             PosixFilePermission.GROUP_READ, PosixFilePermission.GROUP_WRITE, PosixFilePermission.OTHERS_READ,
             PosixFilePermission.OTHERS_WRITE);
 
-    private final Path path;
-
-    public UsersFile(Path path) {
-        this.path = path;
-    }
-
-    public Path path() {
-        return path;
-    }
-
     public boolean exists() {
         return Files.exists(path);
-    }
-
-    @FunctionalInterface
-    public interface UsersUpdate {
-
-        /** May throw to reject the change, leaving the file unmodified. */
-        UsersFileContents apply(UsersFileContents stored);
     }
 
     /** Whether group or others can read or write the file; false on non-POSIX file systems. */
@@ -193,9 +177,10 @@ public final class UsersFile {
     /**
      * Applies a change durably, creating the file if necessary, and returns the new contents.
      *
+     * @param change may throw to reject the change, leaving the file unmodified
      * @throws IOException if the file cannot be written; nothing is changed
      */
-    public UsersFileContents change(UsersUpdate change) throws IOException, ConfigException {
+    public UsersFileContents change(UnaryOperator<UsersFileContents> change) throws IOException, ConfigException {
         Path target = exists() ? path.toRealPath() : path.toAbsolutePath();
         Path dir = Objects.requireNonNull(target.getParent());
         if (!Files.isDirectory(dir)) {

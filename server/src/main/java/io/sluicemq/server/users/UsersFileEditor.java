@@ -56,27 +56,19 @@ public final class UsersFileEditor {
     private final PrintWriter out;
     private final PrintWriter err;
 
-    private UsersFileEditor(
-            AccountKind kind, UsersFile file, boolean named, Path data, boolean mayJoin, PrintWriter out,
-            PrintWriter err) {
-        this.kind = kind;
-        this.file = file;
-        this.named = named;
-        this.data = data;
-        this.mayJoin = mayJoin;
-        this.out = out;
-        this.err = err;
-    }
-
     /**
      * @param usersFile null if the users are in the data directory
      * @param mayJoin whether the data directory has no journal, and can therefore still join a cluster
      */
-    public static UsersFileEditor of(
-            AccountKind kind, @Nullable Path usersFile, Path data, boolean mayJoin, PrintWriter out,
-            PrintWriter err) {
-        Path path = usersFile == null ? data.resolve(UserConfigKeys.DEFAULT_USERS_FILE) : usersFile;
-        return new UsersFileEditor(kind, new UsersFile(path), usersFile != null, data, mayJoin, out, err);
+    public UsersFileEditor(
+            AccountKind kind, @Nullable Path usersFile, Path data, boolean mayJoin, PrintWriter out, PrintWriter err) {
+        this.kind = kind;
+        this.file = new UsersFile(usersFile == null ? data.resolve(UserConfigKeys.DEFAULT_USERS_FILE) : usersFile);
+        this.named = usersFile != null;
+        this.data = data;
+        this.mayJoin = mayJoin;
+        this.out = out;
+        this.err = err;
     }
 
     /** Adds a new user with all permissions in {@code virtualHosts}. */

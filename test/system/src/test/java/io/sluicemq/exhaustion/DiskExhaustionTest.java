@@ -20,6 +20,7 @@ import io.sluicemq.harness.BrokerProcess;
 import io.sluicemq.harness.JmsLibrary;
 import io.sluicemq.harness.RawMqttClient;
 import io.sluicemq.management.http.flow.WaitReport;
+import io.sluicemq.management.http.route.RecordJson;
 import jakarta.jms.Session;
 import java.io.IOException;
 import java.net.InetAddress;
@@ -258,7 +259,8 @@ class DiskExhaustionTest {
         });
         Thread.ofPlatform().daemon().start(openWire);
 
-        eventually().until(() -> WaitReport.fromJson(JsonMapper.shared().readTree(broker.process().httpGet("/api/why")))
+        eventually().until(() -> RecordJson
+                .read(JsonMapper.shared().readTree(broker.process().httpGet("/api/why")), WaitReport.class)
                 .waits().stream().filter(each -> each.reason().equals("alarm")).mapToInt(WaitReport.Wait::count).sum(),
                 count -> count == 3);
         eventually().untilAsserted(() -> assertThat(broker.usage(Resource.DISK).holders())

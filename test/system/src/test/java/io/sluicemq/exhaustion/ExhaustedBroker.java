@@ -11,6 +11,7 @@ import com.rabbitmq.client.MessageProperties;
 import io.sluicemq.base.resource.Resource;
 import io.sluicemq.harness.BrokerProcess;
 import io.sluicemq.management.http.flow.ResourceReport;
+import io.sluicemq.management.http.route.RecordJson;
 import io.sluicemq.testkit.ChildJvm;
 import java.io.IOException;
 import java.time.Duration;
@@ -87,7 +88,8 @@ final class ExhaustedBroker implements AutoCloseable {
     }
 
     private List<ResourceReport.Entry> why(String query, Resource resource) throws IOException {
-        return ResourceReport.fromJson(JsonMapper.shared().readTree(process.httpGet("/api/why" + query))).resources()
+        return RecordJson.read(JsonMapper.shared().readTree(process.httpGet("/api/why" + query)), ResourceReport.class)
+                .resources()
                 .stream().filter(each -> each.resource().equals(resource.label())).toList();
     }
 

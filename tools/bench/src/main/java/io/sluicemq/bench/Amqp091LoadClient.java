@@ -88,7 +88,7 @@ public final class Amqp091LoadClient implements LoadGeneratorClient {
             for (int i = 0; i < queues.length; i++) {
                 channel.basicConsume(
                         topology.queue(queues[i]), plan.ackEvery() == 0,
-                        new DeliveryHandler(channel, consumer, i, subscriber));
+                        deliveryHandler(channel, consumer, i, subscriber));
             }
         } catch (IOException | ShutdownSignalException e) {
             throw BenchmarkException.setUpFailed("consumer " + consumer, e);
@@ -131,31 +131,22 @@ public final class Amqp091LoadClient implements LoadGeneratorClient {
         connector.close();
     }
 
-    private final class DeliveryHandler extends DefaultConsumer {
-        private final int consumer;
-        private final int queue;
-        private final Receiver subscriber;
-
-        DeliveryHandler(Channel channel, int consumer, int queue, Receiver subscriber) {
-            super(channel);
-            this.consumer = consumer;
-            this.queue = queue;
-            this.subscriber = subscriber;
-        }
-
-        @Override
-        public void handleDelivery(String tag, Envelope envelope, BasicProperties properties, byte[] body)
-                throws IOException {
-            if (subscriber.onDelivery(queue, body)) {
-                getChannel().basicAck(envelope.getDeliveryTag(), true);
+    private DefaultConsumer deliveryHandler(Channel channel, int consumer, int queue, Receiver subscriber) {
+        return new DefaultConsumer(channel) {
+            @Override
+            public void handleDelivery(String tag, Envelope envelope, BasicProperties properties, byte[] body)
+                    throws IOException {
+                if (subscriber.onDelivery(queue, body)) {
+                    getChannel().basicAck(envelope.getDeliveryTag(), true);
+                }
             }
-        }
 
-        @Override
-        public void handleCancel(String tag) {
-            if (!stopping) {
-                failure.report("the broker cancelled consumer " + consumer + ": queue deleted", null);
+            @Override
+            public void handleCancel(String tag) {
+                if (!stopping) {
+                    failure.report("the broker cancelled consumer " + consumer + ": queue deleted", null);
+                }
             }
-        }
+        };
     }
 }

@@ -403,15 +403,10 @@ public final class BenchCommand implements Callable<Integer> {
     /** Infers integer and boolean values, because queue arguments are typed on the wire. */
     static Map<String, Object> typed(Map<String, String> arguments) {
         Map<String, Object> typed = new LinkedHashMap<>();
-        arguments.forEach((key, value) -> {
-            if (value.matches("-?[0-9]{1,18}")) {
-                typed.put(key, Long.valueOf(value));
-            } else if (value.equals("true") || value.equals("false")) {
-                typed.put(key, Boolean.valueOf(value));
-            } else {
-                typed.put(key, value);
-            }
-        });
+        arguments.forEach((key, value) -> typed.put(key, switch (value) {
+            case "true", "false" -> Boolean.valueOf(value);
+            default -> value.matches("-?[0-9]{1,18}") ? Long.valueOf(value) : value;
+        }));
         return typed;
     }
 }

@@ -39,7 +39,9 @@ public final class FirstFailureRecorder {
 
     /** Summarizes a client exception in one line, preferring the broker's reply text. */
     public static String reason(Throwable error) {
+        Throwable root = error;
         for (Throwable each = error; each != null; each = each.getCause()) {
+            root = each;
             if (each instanceof ShutdownSignalException signal) {
                 if (signal.getReason() instanceof AMQP.Channel.Close close) {
                     return close.getReplyCode() + " " + close.getReplyText();
@@ -48,10 +50,6 @@ public final class FirstFailureRecorder {
                     return close.getReplyCode() + " " + close.getReplyText();
                 }
             }
-        }
-        Throwable root = error;
-        while (root.getCause() != null) {
-            root = root.getCause();
         }
         String message = root.getMessage();
         return message == null ? root.getClass().getSimpleName() : message.lines().findFirst().orElse("");

@@ -16,7 +16,6 @@ import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
-import tools.jackson.databind.JsonNode;
 
 /** RabbitMQ-compatible HTTP routes for user and virtual host limits. */
 public record LimitHttpRoutes(ServerAdmin server) {
@@ -32,27 +31,27 @@ public record LimitHttpRoutes(ServerAdmin server) {
                 HttpRoute.get("/api/user-limits/{name}", AdminRole.ADMINISTRATOR, "The limits of a user",
                         call -> ofUsers(List.of(UserHttpRoutes.find(call, server.users())))),
                 HttpRoute.put(USER_LIMIT_PATH, AdminRole.ADMINISTRATOR, "Sets a limit of a user", BODY,
-                        this::limitUser),
+                        call -> limitUser(call, value(call).orElse(Quota.UNLIMITED))),
                 HttpRoute.delete(USER_LIMIT_PATH, AdminRole.ADMINISTRATOR, "Removes a limit of a user",
-                        call -> change(call, Quota.UNLIMITED)),
+                        call -> limitUser(call, Quota.UNLIMITED)),
                 HttpRoute.get("/api/vhost-limits", AdminRole.MONITOR, "All vhost limits",
                         call -> ofHosts(call.allVirtualHosts().stream().filter(call::canAccess).toList())),
                 HttpRoute.get("/api/vhost-limits/{vhost}", AdminRole.MONITOR, "The limits of a vhost",
                         call -> ofHosts(List.of(call.existingVirtualHost()))),
                 HttpRoute.put(VHOST_LIMIT_PATH, AdminRole.ADMINISTRATOR,
-                        "Sets a limit of a vhost", BODY, this::limitHost),
+                        "Sets a limit of a vhost", BODY, call -> limitHost(call, value(call))),
                 HttpRoute.delete(VHOST_LIMIT_PATH, AdminRole.ADMINISTRATOR,
                         "Removes a limit of a vhost",
-                        call -> change(call, Optional.empty())));
+                        call -> limitHost(call, Optional.empty())));
     }
 
-    /** A negative value means unlimited. */
-    private static long value(ApiRequest call) {
-        JsonNode value = call.json().path("value");
-        if (value.isMissingNode()) {
+    /** Returns nothing for a negative value, which means unlimited. */
+    private static Optional<Long> value(ApiRequest call) {
+        if (!call.json().has("value")) {
             throw ApiException.badRequest("value is missing from the request body");
         }
-        return call.bodyNumber("value", Long.MIN_VALUE + 1, Long.MAX_VALUE - 1, -1);
+        return Optional.of(call.bodyNumber("value", Long.MIN_VALUE + 1, Long.MAX_VALUE - 1, -1))
+                .filter(max -> max >= 0);
     }
 
     // ---- users
@@ -60,11 +59,6 @@ public record LimitHttpRoutes(ServerAdmin server) {
     private static ApiResponse ofUsers(List<UserView> users) {
         return ApiResponse.ofEach(users.stream().filter(user -> !user.limits().limits().isEmpty()).toList(),
                 user -> ApiJson.object().put("user", user.name()).set("value", UserHttpRoutes.limits(user)));
-    }
-
-    private ApiResponse limitUser(ApiRequest call) {
-        long max = value(call);
-        return change(call, max < 0 ? Quota.UNLIMITED : max);
     }
 
     static UserLimit userLimit(String key, long max) {
@@ -77,7 +71,7 @@ public record LimitHttpRoutes(ServerAdmin server) {
         return limit;
     }
 
-    private ApiResponse change(ApiRequest call, long max) {
+    private ApiResponse limitUser(ApiRequest call, long max) {
         UserView user = UserHttpRoutes.find(call, server.users());
         UserLimit limit = userLimit(call.path("limit"), max);
         try {
@@ -100,12 +94,7 @@ public record LimitHttpRoutes(ServerAdmin server) {
                         .set("value", ApiJson.map(limits.getOrDefault(name, Map.of()))));
     }
 
-    private ApiResponse limitHost(ApiRequest call) {
-        long max = value(call);
-        return change(call, max < 0 ? Optional.empty() : Optional.of(max));
-    }
-
-    private ApiResponse change(ApiRequest call, Optional<Long> max) {
+    private ApiResponse limitHost(ApiRequest call, Optional<Long> max) {
         String name = call.existingVirtualHost();
         ApiException.run(() -> server.setVirtualHostLimit(call.actor(), name, call.path("limit"), max));
         return ApiResponse.of(204);

@@ -113,10 +113,6 @@ public record UserHttpRoutes(Supplier<List<String>> virtualHosts, UserDirectory 
                         call -> removeTopics(call, call.path("exchange"))));
     }
 
-    private static String by(ApiRequest call) {
-        return call.login().user().name() + " (" + call.actor().peer() + ")";
-    }
-
     static UserView find(ApiRequest call, AccountDirectory accounts) {
         return accounts.find(call.path("name"))
                 .orElseThrow(() -> ApiException.notFound("no " + accounts.kind().describe(call.path("name"))));
@@ -159,7 +155,7 @@ public record UserHttpRoutes(Supplier<List<String>> virtualHosts, UserDirectory 
     private ApiResponse put(ApiRequest call) {
         boolean exists = accounts.find(call.path("name")).isPresent();
         UserChange change = read(call, readLimits(call));
-        return change(() -> accounts.put(call.path("name"), change, by(call)), exists ? 204 : 201);
+        return change(() -> accounts.put(call.path("name"), change, call.actor().toString()), exists ? 204 : 201);
     }
 
     public static UserChange read(ApiRequest call, Map<UserLimit, Long> limits) {
@@ -220,7 +216,7 @@ public record UserHttpRoutes(Supplier<List<String>> virtualHosts, UserDirectory 
 
     private ApiResponse delete(ApiRequest call) {
         find(call, accounts);
-        return change(() -> accounts.remove(call.path("name"), by(call)), 204);
+        return change(() -> accounts.remove(call.path("name"), call.actor().toString()), 204);
     }
 
     // ---- permissions
@@ -316,7 +312,7 @@ public record UserHttpRoutes(Supplier<List<String>> virtualHosts, UserDirectory 
         UserView user = find(call, accounts);
         String exchange = call.text("exchange");
         PermissionPatterns keys = readTopics(call);
-        return change(() -> accounts.restrictTopics(user.name(), host, exchange, keys, by(call)),
+        return change(() -> accounts.restrictTopics(user.name(), host, exchange, keys, call.actor().toString()),
                 inVirtualHost(call, topicsOf(user)).isEmpty() ? 201 : 204);
     }
 
@@ -326,7 +322,9 @@ public record UserHttpRoutes(Supplier<List<String>> virtualHosts, UserDirectory 
                 ? List.of(exchange)
                 : required(call, this::topicsOf).stream().map(each -> each.path("exchange").asString()).toList();
         return change(() -> exchanges.forEach(
-                each -> accounts.restrictTopics(call.path("name"), call.path("vhost"), each, null, by(call))), 204);
+                each -> accounts.restrictTopics(call.path("name"), call.path("vhost"), each, null,
+                        call.actor().toString())),
+                204);
     }
 
     PermissionPatterns readTopics(ApiRequest call) {
@@ -343,7 +341,7 @@ public record UserHttpRoutes(Supplier<List<String>> virtualHosts, UserDirectory 
         UserView user = find(call, accounts);
         boolean exists = user.permissions().map(Map::keySet).map(hosts -> hosts.contains(host)).orElse(true);
         PermissionPatterns patterns = readPermissions(call);
-        return change(() -> accounts.grant(user.name(), host, patterns, by(call)), exists ? 204 : 201);
+        return change(() -> accounts.grant(user.name(), host, patterns, call.actor().toString()), exists ? 204 : 201);
     }
 
     PermissionPatterns readPermissions(ApiRequest call) {
@@ -362,6 +360,6 @@ public record UserHttpRoutes(Supplier<List<String>> virtualHosts, UserDirectory 
 
     private ApiResponse revoke(ApiRequest call) {
         find(call, accounts);
-        return change(() -> accounts.revoke(call.path("name"), call.path("vhost"), by(call)), 204);
+        return change(() -> accounts.revoke(call.path("name"), call.path("vhost"), call.actor().toString()), 204);
     }
 }

@@ -10,13 +10,11 @@ import io.sluicemq.api.blocking.BlockingEpisode.Subject;
 import io.sluicemq.api.blocking.BlockingEpisodes;
 import io.sluicemq.api.blocking.BlockingEpisodes.Eviction;
 import io.sluicemq.api.users.AdminRole;
-import io.sluicemq.base.option.InvalidOptionValueException;
-import io.sluicemq.base.option.OptionType;
-import io.sluicemq.management.http.route.ApiException;
 import io.sluicemq.management.http.route.ApiJson;
 import io.sluicemq.management.http.route.ApiRequest;
 import io.sluicemq.management.http.route.ApiResponse;
 import io.sluicemq.management.http.route.HttpRoute;
+import java.time.Duration;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Objects;
@@ -71,7 +69,8 @@ public record ActivityHttpRoutes(BrokerAdmin broker, ServerAdmin server) {
 
     private ApiResponse episodes(ApiRequest call) {
         long now = System.currentTimeMillis();
-        long from = now - periodMillis(call);
+        Duration period = Objects.requireNonNullElse(call.duration("since"), Duration.ofHours(24));
+        long from = now - Math.min(period.toSeconds(), Integer.MAX_VALUE) * 1000;
         int count = call.number("count", 1, 10_000, 100);
         ObjectNode json = ApiJson.object().put("now", now).put("from", from);
         BlockingEpisodes recorded = call.await(server.clusterBlockingEpisodes());
@@ -99,15 +98,6 @@ public record ActivityHttpRoutes(BrokerAdmin broker, ServerAdmin server) {
                 .sorted(Comparator.comparingLong(BlockingEpisode::startMillis).reversed())
                 .forEach(each -> write(call, each, episodes.addObject()));
         return ApiResponse.of(json);
-    }
-
-    private static long periodMillis(ApiRequest call) {
-        String since = Objects.requireNonNullElse(call.query("since"), "24h");
-        try {
-            return Math.min(OptionType.DURATION.parse(since).toSeconds(), Integer.MAX_VALUE) * 1000;
-        } catch (InvalidOptionValueException e) {
-            throw ApiException.badRequest("since is '" + since + "': expected " + e.expected());
-        }
     }
 
     private static boolean isVisible(ApiRequest call, String virtualHost) {

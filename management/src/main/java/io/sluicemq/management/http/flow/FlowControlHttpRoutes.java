@@ -156,9 +156,9 @@ public record FlowControlHttpRoutes(
     }
 
     private ApiResponse withResources(ApiRequest call, ObjectNode report) {
-        report.setAll(
-                ResourceReport.of(server.resources(), call, call.query("subject"), call.flag("resources")).toJson());
-        return ApiResponse.of(report);
+        ResourceReport resources =
+                ResourceReport.of(server.resources(), call, call.query("subject"), call.flag("resources"));
+        return ApiResponse.of(report.setAll(RecordJson.write(resources)));
     }
 
     private ObjectNode addressReport(ApiRequest call) {
@@ -192,10 +192,10 @@ public record FlowControlHttpRoutes(
                 .map(active -> AddressReport.Alarm.of(active, visibleHolders(call)))
                 .orElse(null);
         ObjectNode report = new AddressReport(visible, omitted, alarm).toJson();
-        report.setAll(WaitReport.of(snapshots.connections(call).stream()
+        report.setAll(RecordJson.write(WaitReport.of(snapshots.connections(call).stream()
                 .filter(each -> call.canAccess(each.virtualHost()))
                 .filter(each -> subject == null || each.label().contains(subject))
-                .toList()).toJson());
+                .toList())));
         incidents.addBlocking(visible);
         IncidentReport explained = incidents.report();
         report.setAll(RecordJson.write(explained));

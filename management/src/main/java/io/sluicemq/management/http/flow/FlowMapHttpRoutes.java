@@ -100,7 +100,9 @@ public record FlowMapHttpRoutes(BrokerAdmin broker, BrokerSnapshotCache snapshot
                 && !ConnectionDetails.Target.isNamedByKey(ExchangeHttpRoutes.resolveName(name))) {
             add(exchanges, new NodeId(hosts.getFirst(), name));
         }
-        ArrayNode routes = routes(queues, exchanges);
+        ArrayNode routes = ApiJson.array();
+        queues.forEach(queue -> addRoutes(routes, queue, false, exchanges));
+        List.copyOf(exchanges.keySet()).forEach(exchange -> addRoutes(routes, exchange, true, exchanges));
         List<AddressView> blocked = blocked(call, hosts, shown);
         List<ConnectionView> connections = snapshots.connections(call).stream()
                 .filter(each -> hosts.contains(each.virtualHost()))
@@ -259,18 +261,7 @@ public record FlowMapHttpRoutes(BrokerAdmin broker, BrokerSnapshotCache snapshot
                 || BrokerSnapshotCache.throughput(queue.rates()) > 0;
     }
 
-    /** Returns the bindings to the queues and adds their sources to {@code exchanges}. */
-    private ArrayNode routes(Set<NodeId> queues, Map<NodeId, ExchangeView> exchanges) {
-        ArrayNode routes = ApiJson.array();
-        for (NodeId queue : queues) {
-            addRoutes(routes, queue, false, exchanges);
-        }
-        for (NodeId exchange : List.copyOf(exchanges.keySet())) {
-            addRoutes(routes, exchange, true, exchanges);
-        }
-        return routes;
-    }
-
+    /** Adds the bindings to a node, and adds their sources to {@code exchanges}. */
     private void addRoutes(ArrayNode routes, NodeId to, boolean toExchange, Map<NodeId, ExchangeView> exchanges) {
         Map<String, List<BindingSpec>> bySource = new LinkedHashMap<>();
         broker.bindingsTo(to.virtualHost(), to.name(), toExchange)
@@ -343,12 +334,10 @@ public record FlowMapHttpRoutes(BrokerAdmin broker, BrokerSnapshotCache snapshot
 
     /** Returns false if the exchange does not exist or the map is full. */
     private boolean add(Map<NodeId, ExchangeView> exchanges, NodeId node) {
-        if (exchanges.containsKey(node)) {
-            return true;
+        if (!exchanges.containsKey(node) && exchanges.size() < MAX_EXCHANGES) {
+            broker.exchange(node.virtualHost(), node.name()).ifPresent(view -> exchanges.put(node, view));
         }
-        return exchanges.size() < MAX_EXCHANGES && broker.exchange(node.virtualHost(), node.name())
-                .map(view -> exchanges.put(node, view) == null)
-                .orElse(false);
+        return exchanges.containsKey(node);
     }
 
     /** Returns the addresses of the exchanges and topics that have limits, by kind and node. */

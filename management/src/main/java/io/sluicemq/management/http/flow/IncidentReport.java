@@ -1,10 +1,8 @@
 package io.sluicemq.management.http.flow;
 
 import io.sluicemq.api.admin.BacklogView;
-import io.sluicemq.management.http.route.RecordJson;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
-import tools.jackson.databind.JsonNode;
 
 /** The routes, backlogs and unrouted messages in {@code /api/why} and {@code /api/flow}. Shared with the CLI. */
 public record IncidentReport(
@@ -41,8 +39,4 @@ public record IncidentReport(
 
     /** @param allUnrouted whether its messages to the exchange have stopped reaching any queue */
     public record Sender(String connection, String client, boolean allUnrouted) {}
-
-    public static IncidentReport fromJson(JsonNode json) {
-        return RecordJson.read(json, IncidentReport.class);
-    }
 }

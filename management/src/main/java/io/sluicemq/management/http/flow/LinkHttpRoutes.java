@@ -2,13 +2,10 @@ package io.sluicemq.management.http.flow;
 
 import io.sluicemq.api.admin.AddressView;
 import io.sluicemq.api.admin.BrokerAdmin;
-import io.sluicemq.api.admin.BrokerEvent;
 import io.sluicemq.api.admin.LinkParameter;
 import io.sluicemq.api.admin.QueueDescriptor;
 import io.sluicemq.api.admin.ServerAdmin;
 import io.sluicemq.api.users.AdminRole;
-import io.sluicemq.base.AuditLogger;
-import io.sluicemq.base.LogEvent;
 import io.sluicemq.management.http.route.ApiException;
 import io.sluicemq.management.http.route.ApiJson;
 import io.sluicemq.management.http.route.ApiRequest;
@@ -106,8 +103,7 @@ public record LinkHttpRoutes(BrokerAdmin broker, ServerAdmin server) {
         String host = named(ofHost(call), name).getFirst().virtualHost();
         long released = call.await(server.links().release(host, name));
         String text = "released " + released + " in-doubt messages of link '" + name + "'";
-        AuditLogger.logChange(LogEvent.ADMIN_ACTION, call.actor().toString(), text);
-        broker.recordEvent(BrokerEvent.Kind.ADMIN_ACTION, host, name, call.actor() + " " + text);
+        call.audit(broker, host, name, text);
         return ApiResponse.of(ApiJson.object().put("released", released));
     }
 

@@ -6,12 +6,9 @@ import io.sluicemq.base.resource.ResourceUsage;
 import io.sluicemq.base.resource.ResourceUsage.HolderUsage;
 import io.sluicemq.management.http.route.ApiRequest;
 import io.sluicemq.management.http.route.CommonJsonFields;
-import io.sluicemq.management.http.route.RecordJson;
 import java.util.Comparator;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
-import tools.jackson.databind.JsonNode;
-import tools.jackson.databind.node.ObjectNode;
 
 /** The shared resources in the response of {@code /api/why}. Shared by the HTTP API and the CLI. */
 public record ResourceReport(List<Entry> resources) {
@@ -78,14 +75,5 @@ public record ResourceReport(List<Entry> resources) {
                 holder.nameOf(Holder.Kind.USER), usage.used(), usage.limit(), usage.limited(),
                 holder + " holds " + unit.format(usage.used())
                         + (usage.limited() ? " and is at its limit" : " of at most " + unit.format(usage.limit())));
-    }
-
-    public ObjectNode toJson() {
-        return RecordJson.write(this);
-    }
-
-    /** Parses the response of {@code /api/why}. */
-    public static ResourceReport fromJson(JsonNode json) {
-        return RecordJson.read(json, ResourceReport.class);
     }
 }

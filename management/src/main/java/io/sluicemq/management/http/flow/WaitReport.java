@@ -2,14 +2,11 @@ package io.sluicemq.management.http.flow;
 
 import io.sluicemq.api.admin.ConnectionView;
 import io.sluicemq.api.session.WaitReason;
-import io.sluicemq.management.http.route.RecordJson;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
-import tools.jackson.databind.JsonNode;
-import tools.jackson.databind.node.ObjectNode;
 
 /** The waiting connections in the response of {@code /api/why}. Shared by the HTTP API and the CLI. */
 public record WaitReport(List<Wait> waits) {
@@ -44,14 +41,5 @@ public record WaitReport(List<Wait> waits) {
                 all.stream().limit(MAX_NAMED_CONNECTIONS).map(ConnectionView::label).toList())));
         waits.sort(Comparator.comparingInt(Wait::count).reversed());
         return new WaitReport(waits.stream().limit(MAX_WAITS).toList());
-    }
-
-    public ObjectNode toJson() {
-        return RecordJson.write(this);
-    }
-
-    /** Parses the response of {@code /api/why}. */
-    public static WaitReport fromJson(JsonNode json) {
-        return RecordJson.read(json, WaitReport.class);
     }
 }

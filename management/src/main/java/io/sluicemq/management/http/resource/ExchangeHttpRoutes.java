@@ -35,10 +35,11 @@ public record ExchangeHttpRoutes(BrokerAdmin broker, ProvisioningAdmin provision
 
     public List<HttpRoute> routes() {
         return List.of(
-                HttpRoute.get("/api/exchanges", AdminRole.MONITOR, "All exchanges", this::all).paged(),
+                HttpRoute.get("/api/exchanges", AdminRole.MONITOR, "All exchanges",
+                        call -> list(call, call.visibleVirtualHosts())).paged(),
                 HttpRoute
                         .get("/api/exchanges/{vhost}", AdminRole.MONITOR, "The exchanges of a virtual host",
-                                call -> list(call, broker.exchanges(call.virtualHost())))
+                                call -> list(call, List.of(call.virtualHost())))
                         .paged(),
                 HttpRoute.get(ONE, AdminRole.MONITOR, "An exchange", call -> ApiResponse.of(json(find(call)))),
                 HttpRoute.put(ONE, AdminRole.OPERATOR, "Declares an exchange",
@@ -71,14 +72,9 @@ public record ExchangeHttpRoutes(BrokerAdmin broker, ProvisioningAdmin provision
         return broker.exchange(call.virtualHost(), name(call)).orElseThrow(() -> call.notFound("exchange"));
     }
 
-    private ApiResponse all(ApiRequest call) {
-        return list(call, call.visibleVirtualHosts().stream()
-                .flatMap(each -> broker.exchanges(each).stream())
-                .toList());
-    }
-
-    private ApiResponse list(ApiRequest call, List<ExchangeView> all) {
-        return LISTING.respond(call, all, this::json);
+    private ApiResponse list(ApiRequest call, List<String> hosts) {
+        return LISTING.respond(call, hosts.stream().flatMap(each -> broker.exchanges(each).stream()).toList(),
+                this::json);
     }
 
     private ObjectNode json(ExchangeView exchange) {

@@ -30,8 +30,6 @@ import tools.jackson.databind.node.ObjectNode;
 /** Converts messages of any protocol to and from the JSON format of RabbitMQ's HTTP API. */
 final class MessageJsonCodec {
 
-    private static final String APP_ID = "x-basic-app-id";
-
     private MessageJsonCodec() {}
 
     // ---- encoding
@@ -123,7 +121,7 @@ final class MessageJsonCodec {
                 default -> json.set(CommonJsonFields.lowerCase(property), ApiJson.value(value));
             }
         });
-        Object appId = message.annotations().get(APP_ID);
+        Object appId = message.annotations().get(PortableMessage.APP_ID);
         if (appId != null) {
             json.set("app_id", ApiJson.value(appId));
         }
@@ -161,34 +159,13 @@ final class MessageJsonCodec {
             throw ApiException.badRequest("properties is " + given + ": expected an object");
         }
         Map<Property, Object> properties = new EnumMap<>(Property.class);
-        PropertyParser parser = new PropertyParser();
-        given.forEachEntry((name, value) -> parser.read(call, name, value, properties));
-        return new AdminPublishRequest(
-                exchange, call.routingKey(), parser.durable, parser.priority, parser.ttlMillis,
-                parser.appId, properties, parser.headers, payload(call));
-    }
-
-    private static byte[] payload(ApiRequest call) {
-        String payload = call.text("payload");
-        return switch (call.text("payload_encoding", "string")) {
-            case "string" -> payload.getBytes(StandardCharsets.UTF_8);
-            case "base64" -> call.base64("payload");
-            default ->
-                throw ApiException.badRequest("payload_encoding is '" + call.text("payload_encoding")
-                        + "': expected string or base64");
-        };
-    }
-
-    /** Parses {@code properties} and keeps the values that have no {@link Property}. */
-    private static final class PropertyParser {
-
-        private boolean durable;
-        private @Nullable Integer priority;
-        private @Nullable Long ttlMillis;
-        private @Nullable String appId;
-        private Map<String, @Nullable Object> headers = Map.of();
-
-        void read(ApiRequest call, String name, JsonNode value, Map<Property, Object> properties) {
+        boolean durable = false;
+        Integer priority = null;
+        Long ttlMillis = null;
+        String appId = null;
+        Map<String, @Nullable Object> headers = Map.of();
+        for (String name : given.propertyNames()) {
+            JsonNode value = given.get(name);
             switch (name) {
                 case "delivery_mode" -> durable = ApiRequest.number(name, value, 1, 2) == 2;
                 case "priority" -> priority = (int) ApiRequest.number(name, value, 0, 255);
@@ -221,12 +198,25 @@ final class MessageJsonCodec {
                 default -> throw ApiException.badRequest("unknown message property " + name);
             }
         }
+        return new AdminPublishRequest(
+                exchange, call.routingKey(), durable, priority, ttlMillis, appId, properties, headers, payload(call));
+    }
 
-        private static String text(String name, JsonNode value) {
-            if (!value.isString() || !FieldValueConverter.fitsShortString(value.asString())) {
-                throw ApiException.badRequest(name + " is " + value + ": expected a string of at most 255 bytes");
-            }
-            return value.asString();
+    private static String text(String name, JsonNode value) {
+        if (!value.isString() || !FieldValueConverter.fitsShortString(value.asString())) {
+            throw ApiException.badRequest(name + " is " + value + ": expected a string of at most 255 bytes");
         }
+        return value.asString();
+    }
+
+    private static byte[] payload(ApiRequest call) {
+        String payload = call.text("payload");
+        return switch (call.text("payload_encoding", "string")) {
+            case "string" -> payload.getBytes(StandardCharsets.UTF_8);
+            case "base64" -> call.base64("payload");
+            default ->
+                throw ApiException.badRequest("payload_encoding is '" + call.text("payload_encoding")
+                        + "': expected string or base64");
+        };
     }
 }

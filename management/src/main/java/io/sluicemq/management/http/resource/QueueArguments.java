@@ -6,6 +6,7 @@ import io.sluicemq.api.topology.Ownership;
 import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
 import io.sluicemq.management.http.route.ApiJson;
 import io.sluicemq.management.http.route.ApiRequest;
+import java.util.Map;
 import java.util.Set;
 import tools.jackson.databind.node.ObjectNode;
 
@@ -28,12 +29,7 @@ final class QueueArguments {
     }
 
     static ObjectNode json(ApiRequest call, QueueDescriptor queue) {
-        ObjectNode json = ApiJson.object();
-        ApiJson.map(queue.spec().arguments()).forEachEntry((name, value) -> {
-            if (isShown(call, queue, name)) {
-                json.set(name, value);
-            }
-        });
-        return json;
+        Map<String, ?> all = queue.spec().arguments();
+        return ApiJson.map(all).retain(all.keySet().stream().filter(name -> isShown(call, queue, name)).toList());
     }
 }

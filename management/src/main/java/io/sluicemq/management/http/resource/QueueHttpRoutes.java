@@ -31,16 +31,12 @@ import tools.jackson.databind.node.ArrayNode;
 import tools.jackson.databind.node.ObjectNode;
 
 /** HTTP routes for queues. */
-public final class QueueHttpRoutes {
+public record QueueHttpRoutes(BrokerAdmin broker, BrokerSnapshotCache snapshots, ServerAdmin server) {
 
     private static final String ONE = "/api/queues/{vhost}/{name}";
 
-    private final BrokerAdmin broker;
-    private final BrokerSnapshotCache snapshots;
-    private final ServerAdmin server;
-
     /** Sort keys that are available without querying the queue's event loop. */
-    private final ListPaginator<QueueDescriptor> byDefinition = new ListPaginator<QueueDescriptor>(
+    private static final ListPaginator<QueueDescriptor> BY_DEFINITION = new ListPaginator<QueueDescriptor>(
             QueueDescriptor::name)
             .id(QueueDescriptor::virtualHost)
             .id(QueueDescriptor::name)
@@ -50,7 +46,7 @@ public final class QueueHttpRoutes {
             .key("auto_delete", queue -> queue.spec().autoDelete())
             .key("exclusive", queue -> queue.spec().exclusive());
 
-    private final ListPaginator<QueueView> byAll = new ListPaginator<QueueView>(QueueView::name)
+    private static final ListPaginator<QueueView> BY_ALL = new ListPaginator<QueueView>(QueueView::name)
             .id(queue -> queue.descriptor().virtualHost())
             .id(QueueView::name)
             .key("name", QueueView::name)
@@ -78,12 +74,6 @@ public final class QueueHttpRoutes {
             .key("message_stats.deliver_get_details.rate", queue -> queue.rates().outRate())
             .key("message_stats.ack", queue -> queue.rates().acknowledged())
             .key("message_stats.ack_details.rate", queue -> queue.rates().acknowledgedRate());
-
-    public QueueHttpRoutes(BrokerAdmin broker, BrokerSnapshotCache snapshots, ServerAdmin server) {
-        this.broker = broker;
-        this.snapshots = snapshots;
-        this.server = server;
-    }
 
     public List<HttpRoute> routes() {
         return List.of(
@@ -116,19 +106,19 @@ public final class QueueHttpRoutes {
         RowMapper<QueueView> row = rows(call, call.part() == null ? ColumnSelection.of(call) : ColumnSelection.ALL);
         boolean internal = call.flag("internal");
         String sort = call.query("sort");
-        if (sort == null || byDefinition.hasKey(sort)) {
-            return byDefinition.respond(call,
+        if (sort == null || BY_DEFINITION.hasKey(sort)) {
+            return BY_DEFINITION.respond(call,
                     snapshots.queues(call, hosts).stream().filter(each -> internal || !each.isInternal()).toList(),
-                    page -> call.await(broker.describeQueues(page)), byAll, row);
+                    page -> call.await(broker.describeQueues(page)), BY_ALL, row);
         }
-        List<SortEntry> all = snapshots.sortEntries(call, hosts, sort, byAll.sortKey(call)).stream()
+        List<SortEntry> all = snapshots.sortEntries(call, hosts, sort, BY_ALL.sortKey(call)).stream()
                 .filter(each -> internal || !each.info().isInternal()).toList();
         return new ListPaginator<SortEntry>(each -> each.info().name())
                 .id(each -> each.info().virtualHost())
                 .id(each -> each.info().name())
                 .key(sort, SortEntry::key)
                 .respond(call, all,
-                        page -> call.await(broker.describeQueues(page.stream().map(SortEntry::info).toList())), byAll,
+                        page -> call.await(broker.describeQueues(page.stream().map(SortEntry::info).toList())), BY_ALL,
                         row);
     }
 

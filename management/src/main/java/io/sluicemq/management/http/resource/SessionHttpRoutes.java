@@ -1,11 +1,7 @@
 package io.sluicemq.management.http.resource;
 
 import io.sluicemq.api.admin.BrokerAdmin;
-import io.sluicemq.api.admin.BrokerEvent;
 import io.sluicemq.api.users.AdminRole;
-import io.sluicemq.base.AuditLogger;
-import io.sluicemq.base.LogEvent;
-import io.sluicemq.base.option.InvalidOptionValueException;
 import io.sluicemq.base.option.OptionType;
 import io.sluicemq.management.http.route.ApiException;
 import io.sluicemq.management.http.route.ApiJson;
@@ -29,27 +25,17 @@ public record SessionHttpRoutes(BrokerAdmin broker) {
     private ApiResponse deleteIdle(ApiRequest call) {
         String host = call.existingVirtualHost();
         String owner = call.query("owner");
-        Duration idle = idle(call);
+        if (!(call.duration("idle") instanceof Duration idle)) {
+            throw ApiException.badRequest("idle is missing: expected a duration, such as 7d");
+        }
         boolean dryRun = call.flag("dry-run");
         if (!dryRun) {
             // The deletion continues if the request times out, so it is recorded first.
             String text = "requested the deletion of the sessions " + (owner == null ? "" : "of user '" + owner + "' ")
                     + "in vhost '" + host + "' that have been idle for " + OptionType.DURATION.format(idle);
-            AuditLogger.logChange(LogEvent.ADMIN_ACTION, call.actor().toString(), text);
-            broker.recordEvent(BrokerEvent.Kind.ADMIN_ACTION, host, "sessions", call.actor() + " " + text);
+            call.audit(broker, host, "sessions", text);
         }
         int sessions = call.await(broker.deleteIdleSessions(host, owner, idle, dryRun));
         return ApiResponse.of(ApiJson.object().put("sessions", sessions));
-    }
-
-    private static Duration idle(ApiRequest call) {
-        if (!(call.query("idle") instanceof String idle)) {
-            throw ApiException.badRequest("idle is missing: expected a duration, such as 7d");
-        }
-        try {
-            return OptionType.DURATION.parse(idle);
-        } catch (InvalidOptionValueException e) {
-            throw ApiException.badRequest("idle is '" + idle + "': expected " + e.expected());
-        }
     }
 }

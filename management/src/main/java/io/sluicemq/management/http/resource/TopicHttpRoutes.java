@@ -87,7 +87,6 @@ public record TopicHttpRoutes(BrokerAdmin broker, BrokerSnapshotCache snapshots,
 
     /** Belongs to one request. Matches the wildcard subscriptions only if the request needs the topic's totals. */
     private static final class Topic {
-        final ApiRequest call;
         final String virtualHost;
         final String name;
         final List<Subscription> exact = new ArrayList<>();
@@ -97,8 +96,7 @@ public record TopicHttpRoutes(BrokerAdmin broker, BrokerSnapshotCache snapshots,
         int blockedAtAccount;
         private @Nullable List<Subscription> all;
 
-        Topic(ApiRequest call, String virtualHost, String name, List<Subscription> wildcards) {
-            this.call = call;
+        Topic(String virtualHost, String name, List<Subscription> wildcards) {
             this.virtualHost = virtualHost;
             this.name = name;
             this.wildcards = wildcards;
@@ -168,7 +166,7 @@ public record TopicHttpRoutes(BrokerAdmin broker, BrokerSnapshotCache snapshots,
         Map<String, List<Subscription>> wildcards = new HashMap<>();
         Map<List<String>, Topic> topics = new HashMap<>();
         BiFunction<String, String, Topic> named = (host, name) -> topics.computeIfAbsent(List.of(host, name),
-                _ -> new Topic(call, host, name, wildcards.computeIfAbsent(host, _ -> new ArrayList<>())));
+                _ -> new Topic(host, name, wildcards.computeIfAbsent(host, _ -> new ArrayList<>())));
         for (Subscription each : snapshots.subscriptions(call, hosts)) {
             String host = each.descriptor().virtualHost();
             each.topics().forEach(name -> named.apply(host, name).exact.add(each));

@@ -1,14 +1,11 @@
 package io.sluicemq.management.http.resource;
 
 import io.sluicemq.api.admin.BrokerAdmin;
-import io.sluicemq.api.admin.BrokerEvent;
 import io.sluicemq.api.admin.XaBranchView;
 import io.sluicemq.api.admin.XaBranchView.Action;
 import io.sluicemq.api.session.XaId;
 import io.sluicemq.api.session.XaResult;
 import io.sluicemq.api.users.AdminRole;
-import io.sluicemq.base.AuditLogger;
-import io.sluicemq.base.LogEvent;
 import io.sluicemq.management.http.route.ApiException;
 import io.sluicemq.management.http.route.ApiJson;
 import io.sluicemq.management.http.route.ApiRequest;
@@ -65,8 +62,7 @@ public record XaHttpRoutes(BrokerAdmin broker) {
                     : ApiException.conflict(result.description());
         }
         String text = verb + " XA branch " + xid + " in vhost '" + host + "'";
-        AuditLogger.logChange(LogEvent.ADMIN_ACTION, call.actor().toString(), text);
-        broker.recordEvent(BrokerEvent.Kind.ADMIN_ACTION, host, xid.toString(), call.actor() + " " + text);
+        call.audit(broker, host, xid.toString(), text);
         return ApiResponse.of(ApiJson.object().put("xid", xid.toString()));
     }
 

@@ -2,11 +2,17 @@ package io.sluicemq.management.http.route;
 
 import io.sluicemq.api.admin.AdminCaller;
 import io.sluicemq.api.admin.AdminLogin;
+import io.sluicemq.api.admin.BrokerAdmin;
+import io.sluicemq.api.admin.BrokerEvent;
 import io.sluicemq.api.admin.OperationRejectedException;
 import io.sluicemq.api.auth.Authenticator.Peer;
 import io.sluicemq.api.shard.Placement;
 import io.sluicemq.api.users.AdminRole;
 import io.sluicemq.api.value.FieldValueConverter;
+import io.sluicemq.base.AuditLogger;
+import io.sluicemq.base.LogEvent;
+import io.sluicemq.base.option.InvalidOptionValueException;
+import io.sluicemq.base.option.OptionType;
 import java.time.Duration;
 import java.util.Base64;
 import java.util.Collection;
@@ -124,6 +130,12 @@ public final class ApiRequest {
         return new AdminCaller(login().user(), peer);
     }
 
+    /** Records an operator's action in the audit log and as an event. */
+    public void audit(BrokerAdmin broker, String virtualHost, String subject, String text) {
+        AuditLogger.logChange(LogEvent.ADMIN_ACTION, actor().toString(), text);
+        broker.recordEvent(BrokerEvent.Kind.ADMIN_ACTION, virtualHost, subject, actor() + " " + text);
+    }
+
     public boolean canAccess(String virtualHost) {
         return login().user().canAccess(virtualHost);
     }
@@ -215,6 +227,16 @@ public final class ApiRequest {
             throw ApiException.badRequest(name + " is '" + value + "': expected a number from " + min + " to " + max);
         }
         throw ApiException.badRequest(name + " is " + value + ": expected a number from " + min + " to " + max);
+    }
+
+    /** Returns a query parameter such as {@code 30m}; null if absent. */
+    public @Nullable Duration duration(String name) {
+        String value = query(name);
+        try {
+            return value == null ? null : OptionType.DURATION.parse(value);
+        } catch (InvalidOptionValueException e) {
+            throw ApiException.badRequest(name + " is '" + value + "': expected " + e.expected());
+        }
     }
 
     /** Returns null if the header is absent. */

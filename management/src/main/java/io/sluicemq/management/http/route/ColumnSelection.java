@@ -34,12 +34,7 @@ public record ColumnSelection(List<String[]> paths) {
 
     /** Returns whether the selection includes any part of a top-level field. */
     boolean includes(String field) {
-        for (String[] names : paths) {
-            if (names[0].equals(field)) {
-                return true;
-            }
-        }
-        return paths.isEmpty();
+        return paths.isEmpty() || paths.stream().anyMatch(names -> names[0].equals(field));
     }
 
     /** Ignores columns that the row does not have. */

@@ -1,14 +1,11 @@
 package io.sluicemq.management.http.shard;
 
 import io.sluicemq.api.admin.BrokerAdmin;
-import io.sluicemq.api.admin.BrokerEvent;
 import io.sluicemq.api.admin.ServerAdmin;
 import io.sluicemq.api.shard.MoveAdmin;
 import io.sluicemq.api.shard.ShardAdmin;
 import io.sluicemq.api.shard.ShardRequestException;
 import io.sluicemq.api.users.AdminRole;
-import io.sluicemq.base.AuditLogger;
-import io.sluicemq.base.LogEvent;
 import io.sluicemq.management.http.route.ApiException;
 import io.sluicemq.management.http.route.ApiJson;
 import io.sluicemq.management.http.route.ApiRequest;
@@ -123,14 +120,14 @@ public record MoveHttpRoutes(BrokerAdmin broker, ServerAdmin server) {
             return ApiResponse.of(toJson(await(call, moves -> moves.previewMove(name, target, discards(call)))));
         }
         MoveAdmin.Preview preview = await(call, moves -> moves.startMove(name, target, discards(call)));
-        audit(call, name, "started to move vhost '" + name + "' to shard " + target + optionText(call));
+        call.audit(broker, "", name, "started to move vhost '" + name + "' to shard " + target + optionText(call));
         return ApiResponse.of(202, toJson(preview));
     }
 
     private ApiResponse cancelMove(ApiRequest call) {
         String name = virtualHost(call);
         var _ = await(call, moves -> moves.cancelMove(name));
-        audit(call, name, "cancelled the move of vhost '" + name + "'");
+        call.audit(broker, "", name, "cancelled the move of vhost '" + name + "'");
         return ApiResponse.of(204);
     }
 
@@ -140,7 +137,7 @@ public record MoveHttpRoutes(BrokerAdmin broker, ServerAdmin server) {
                 ? moves.previewDrain(shard(call), discards(call))
                 : moves.startDrain(shard(call), discards(call)));
         if (!dryRun) {
-            audit(call, call.path("name"), "started to drain shard " + call.path("name") + optionText(call));
+            call.audit(broker, "", call.path("name"), "started to drain shard " + call.path("name") + optionText(call));
         }
         ObjectNode json = ApiJson.object();
         json.putArray("moves").addAll(previews.stream().map(MoveHttpRoutes::toJson).toList());
@@ -157,12 +154,7 @@ public record MoveHttpRoutes(BrokerAdmin broker, ServerAdmin server) {
 
     private ApiResponse cancelDrain(ApiRequest call) {
         var _ = await(call, moves -> moves.cancelDrain(shard(call)));
-        audit(call, call.path("name"), "ended the drain of shard " + call.path("name"));
+        call.audit(broker, "", call.path("name"), "ended the drain of shard " + call.path("name"));
         return ApiResponse.of(204);
-    }
-
-    private void audit(ApiRequest call, String subject, String text) {
-        AuditLogger.logChange(LogEvent.ADMIN_ACTION, call.actor().toString(), text);
-        broker.recordEvent(BrokerEvent.Kind.ADMIN_ACTION, "", subject, call.actor() + " " + text);
     }
 }

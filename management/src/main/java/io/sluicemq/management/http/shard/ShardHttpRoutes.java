@@ -3,14 +3,11 @@ package io.sluicemq.management.http.shard;
 import static java.util.Objects.requireNonNull;
 
 import io.sluicemq.api.admin.BrokerAdmin;
-import io.sluicemq.api.admin.BrokerEvent;
 import io.sluicemq.api.admin.ServerAdmin;
 import io.sluicemq.api.shard.ShardAdmin;
 import io.sluicemq.api.shard.ShardList;
 import io.sluicemq.api.shard.ShardNetwork;
 import io.sluicemq.api.users.AdminRole;
-import io.sluicemq.base.AuditLogger;
-import io.sluicemq.base.LogEvent;
 import io.sluicemq.management.http.route.ApiException;
 import io.sluicemq.management.http.route.ApiJson;
 import io.sluicemq.management.http.route.ApiRequest;
@@ -111,9 +108,7 @@ public record ShardHttpRoutes(BrokerAdmin broker, BrokerSnapshotCache snapshots,
 
     private ApiResponse change(ApiRequest call, String name, String verb, BiConsumer<ShardAdmin, String> change) {
         ApiException.run(() -> change.accept(server.shardAdmin().orElseThrow(), name));
-        String text = verb + " shard " + name;
-        AuditLogger.logChange(LogEvent.ADMIN_ACTION, call.actor().toString(), text);
-        broker.recordEvent(BrokerEvent.Kind.ADMIN_ACTION, "", name, call.actor() + " " + text);
+        call.audit(broker, "", name, verb + " shard " + name);
         return ApiResponse.of(204);
     }
 }

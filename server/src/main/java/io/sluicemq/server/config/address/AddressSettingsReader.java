@@ -29,13 +29,14 @@ import io.sluicemq.broker.settings.AddressSettings;
 import io.sluicemq.broker.settings.SlowConsumerSettings;
 import io.sluicemq.broker.settings.config.VirtualHostQuotas;
 import java.time.Duration;
-import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -239,20 +240,12 @@ public final class AddressSettingsReader {
 
     /** Returns sample names that match a pattern without accidentally matching a literal word of another. */
     static List<String> sampleNames(String match) {
-        List<String> names = new ArrayList<>();
-        for (String some : List.of("", PLACEHOLDER, PLACEHOLDER + "." + PLACEHOLDER)) {
-            List<String> words = new ArrayList<>();
-            for (String word : match.split("\\.", -1)) {
-                switch (word) {
-                    case "*" -> words.add(PLACEHOLDER);
-                    case "#" -> words.add(some);
-                    default -> words.add(word);
-                }
-            }
-            words.removeIf(String::isEmpty);
-            names.add(String.join(".", words));
-        }
-        return names;
+        return Stream.of("", PLACEHOLDER, PLACEHOLDER + "." + PLACEHOLDER)
+                .map(some -> Stream.of(match.split("\\.", -1))
+                        .map(word -> word.equals("*") ? PLACEHOLDER : word.equals("#") ? some : word)
+                        .filter(word -> !word.isEmpty())
+                        .collect(Collectors.joining(".")))
+                .toList();
     }
 
     private static String describe(AddressFullPolicy policy) {
@@ -280,13 +273,8 @@ public final class AddressSettingsReader {
             }
             Optional<Long> bytes = settings.find(VhostConfigKeys.HOST_MAX_SIZE_BYTES);
             Optional<Long> messages = settings.find(VhostConfigKeys.HOST_MAX_SIZE_MESSAGES);
-            boolean counts = settings.has(VhostConfigKeys.HOST_MAX_CONNECTIONS)
-                    || settings.has(VhostConfigKeys.HOST_MAX_QUEUES)
-                    || settings.has(VhostConfigKeys.HOST_MAX_MESSAGE_SIZE)
-                    || settings.has(VhostConfigKeys.HOST_MAX_PUBLISH_RATE)
-                    || settings.has(VhostConfigKeys.HOST_MAX_PUBLISH_BYTE_RATE);
             if (bytes.isEmpty() && messages.isEmpty()) {
-                if (!counts) {
+                if (VhostConfigKeys.LIMITS.stream().noneMatch(settings::has)) {
                     problems.add(ConfigProblem.of(settings.location(), path,
                             path + " has no limit: expected max-size-bytes, max-size-messages, max-connections, max-queues,"
                                     + " max-message-size, max-publish-rate or max-publish-byte-rate"));

@@ -63,6 +63,10 @@ public final class VhostConfigKeys {
             .atLeast(1L)
             .example("10MiB");
 
+    public static final List<Option<Long>> LIMITS = List.of(HOST_MAX_SIZE_BYTES, HOST_MAX_SIZE_MESSAGES,
+            HOST_MAX_CONNECTIONS, HOST_MAX_QUEUES, HOST_MAX_MESSAGE_SIZE, HOST_MAX_PUBLISH_RATE,
+            HOST_MAX_PUBLISH_BYTE_RATE);
+
     public static final ConfigSectionList VIRTUAL_HOST_LIMITS = new ConfigSectionList(
             "virtual-host-limits",
             "Limits by virtual host. Reloadable, but a host's first total size or message limit requires a restart.",

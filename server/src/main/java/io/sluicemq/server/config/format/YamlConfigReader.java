@@ -22,6 +22,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
+import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 import org.snakeyaml.engine.v2.api.LoadSettings;
 import org.snakeyaml.engine.v2.api.lowlevel.Compose;
@@ -148,7 +149,7 @@ public final class YamlConfigReader {
     private void readEntry(Node node, String path, ConfigEntry entry, ConfigValues settings, ConfigLocation location) {
         switch (entry) {
             case Option<?> option -> readOption(node, path, option, settings);
-            case ConfigSection inner -> readInner(node, path, inner, settings, location);
+            case ConfigSection inner -> readInner(node, path, inner, () -> settings.getOrCreate(inner, location));
             case ConfigSectionMap named -> readNamed(node, path, named, settings, location);
             case ConfigSectionList list -> readList(node, path, list, settings);
         }
@@ -223,10 +224,9 @@ public final class YamlConfigReader {
         return elements;
     }
 
-    private void readInner(Node node, String path, ConfigSection inner, ConfigValues settings,
-            ConfigLocation location) {
+    private void readInner(Node node, String path, ConfigSection inner, Supplier<ConfigValues> values) {
         if (node instanceof MappingNode mapping) {
-            readSection(mapping, path, inner, settings.getOrCreate(inner, location));
+            readSection(mapping, path, inner, values.get());
         } else if (!isNull(node)) {
             reportShape(node, path, "a section of keys");
         }
@@ -247,8 +247,6 @@ public final class YamlConfigReader {
                 continue;
             }
             ConfigLocation where = location(tuple.getKeyNode());
-            Node value = tuple.getValueNode();
-            String itemPath = path + "." + name;
             try {
                 named.name().parse(name);
             } catch (InvalidOptionValueException e) {
@@ -256,11 +254,7 @@ public final class YamlConfigReader {
                 continue;
             }
             ConfigValues item = settings.getOrCreate(named, name, where);
-            if (value instanceof MappingNode inner) {
-                readSection(inner, itemPath, named.item(), item);
-            } else if (!isNull(value)) {
-                reportShape(value, itemPath, "a section of keys");
-            }
+            readInner(tuple.getValueNode(), path + "." + name, named.item(), () -> item);
         }
     }
 

@@ -39,15 +39,6 @@ public final class SettingOverrides {
 
     private static final ConfigLocation REQUEST = ConfigLocation.of("the request");
 
-    private static final List<Option<Long>> HOST_LIMITS = List.of(
-            VhostConfigKeys.HOST_MAX_SIZE_BYTES,
-            VhostConfigKeys.HOST_MAX_SIZE_MESSAGES,
-            VhostConfigKeys.HOST_MAX_CONNECTIONS,
-            VhostConfigKeys.HOST_MAX_QUEUES,
-            VhostConfigKeys.HOST_MAX_MESSAGE_SIZE,
-            VhostConfigKeys.HOST_MAX_PUBLISH_RATE,
-            VhostConfigKeys.HOST_MAX_PUBLISH_BYTE_RATE);
-
     private SettingOverrides() {}
 
     /** Validates the settings of one address pattern, and returns them with each key in its dotted form. */
@@ -96,13 +87,13 @@ public final class SettingOverrides {
 
     /** Returns the virtual host limit with this key. */
     public static Option<Long> hostLimit(String key) {
-        List<String> keys = HOST_LIMITS.stream().map(Option::key).toList();
+        List<String> keys = VhostConfigKeys.LIMITS.stream().map(Option::key).toList();
         int index = keys.indexOf(key);
         if (index < 0) {
             throw new IllegalArgumentException(
                     "unknown vhost limit '" + key + "': expected one of " + String.join(", ", keys));
         }
-        return HOST_LIMITS.get(index);
+        return VhostConfigKeys.LIMITS.get(index);
     }
 
     /** Returns the limits that a virtual host has, by configuration key. */

@@ -136,47 +136,23 @@ public final class UserConfigKeys {
             PERMISSION_HOST,
             new ConfigSection("PERMISSIONS", "In one virtual host.", PERMISSION_HOST, CONFIGURE, WRITE, READ, TOPICS));
 
-    public static final Option<Long> USER_MAX_CONNECTIONS = Option.of(
-            "max-connections",
-            OptionType.LONG.orNone(Quota.UNLIMITED),
-            "Maximum connections of the user, across all virtual hosts.")
-            .atLeast(0L)
-            .defaultsTo(Quota.UNLIMITED);
+    public static final Option<Long> USER_MAX_CONNECTIONS = limit("max-connections", OptionType.LONG, 0,
+            "Maximum connections of the user, across all virtual hosts.");
 
-    public static final Option<Long> USER_MAX_CHANNELS = Option.of(
-            "max-channels",
-            OptionType.LONG.orNone(Quota.UNLIMITED),
-            "Maximum channels (AMQP 1.0: sessions) across the user's connections.")
-            .atLeast(0L)
-            .defaultsTo(Quota.UNLIMITED);
+    public static final Option<Long> USER_MAX_CHANNELS = limit("max-channels", OptionType.LONG, 0,
+            "Maximum channels (AMQP 1.0: sessions) across the user's connections.");
 
-    public static final Option<Long> USER_MAX_QUEUES = Option.of(
-            "max-queues",
-            OptionType.LONG.orNone(Quota.UNLIMITED),
-            "Maximum queues declared by the user, across all virtual hosts.")
-            .atLeast(0L)
-            .defaultsTo(Quota.UNLIMITED);
+    public static final Option<Long> USER_MAX_QUEUES = limit("max-queues", OptionType.LONG, 0,
+            "Maximum queues declared by the user, across all virtual hosts.");
 
-    public static final Option<Long> USER_MAX_MESSAGE_SIZE = Option.of(
-            "max-message-size",
-            OptionType.SIZE.orNone(Quota.UNLIMITED),
-            "Maximum size of a message the user publishes. `limits.max-message-size` also applies.")
-            .atLeast(1L)
-            .defaultsTo(Quota.UNLIMITED);
+    public static final Option<Long> USER_MAX_MESSAGE_SIZE = limit("max-message-size", OptionType.SIZE, 1,
+            "Maximum size of a message the user publishes. `limits.max-message-size` also applies.");
 
-    public static final Option<Long> USER_MAX_PUBLISH_RATE = Option.of(
-            "max-publish-rate",
-            OptionType.LONG.orNone(Quota.UNLIMITED),
-            "Maximum messages per second that the user publishes, over all connections.")
-            .atLeast(1L)
-            .defaultsTo(Quota.UNLIMITED);
+    public static final Option<Long> USER_MAX_PUBLISH_RATE = limit("max-publish-rate", OptionType.LONG, 1,
+            "Maximum messages per second that the user publishes, over all connections.");
 
-    public static final Option<Long> USER_MAX_PUBLISH_BYTE_RATE = Option.of(
-            "max-publish-byte-rate",
-            OptionType.SIZE.orNone(Quota.UNLIMITED),
-            "Maximum bytes of headers and bodies per second that the user publishes, over all connections.")
-            .atLeast(1L)
-            .defaultsTo(Quota.UNLIMITED);
+    public static final Option<Long> USER_MAX_PUBLISH_BYTE_RATE = limit("max-publish-byte-rate", OptionType.SIZE, 1,
+            "Maximum bytes of headers and bodies per second that the user publishes, over all connections.");
 
     public static final Map<UserLimit, Option<Long>> USER_LIMITS = Collections.unmodifiableMap(new EnumMap<>(Map.of(
             UserLimit.CONNECTIONS, USER_MAX_CONNECTIONS,
@@ -260,6 +236,10 @@ public final class UserConfigKeys {
             new ConfigSection("", "The users.", DECOY_SECRET, STORED_USERS, STORED_GROUPS);
 
     private UserConfigKeys() {}
+
+    private static Option<Long> limit(String key, OptionType<Long> type, long min, String doc) {
+        return Option.of(key, type.orNone(Quota.UNLIMITED), doc).atLeast(min).defaultsTo(Quota.UNLIMITED);
+    }
 
     private static boolean isNamePattern(String text) {
         try {

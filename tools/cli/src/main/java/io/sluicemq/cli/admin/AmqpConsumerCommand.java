@@ -12,8 +12,6 @@ import io.sluicemq.cli.http.RequestFailedException;
 import io.sluicemq.cli.text.JsonYamlCodec;
 import io.sluicemq.cli.text.TerminalEscaper;
 import java.io.IOException;
-import java.io.OutputStream;
-import java.io.PrintStream;
 import java.nio.charset.StandardCharsets;
 import java.util.Locale;
 import java.util.Map;
@@ -61,12 +59,6 @@ abstract class AmqpConsumerCommand extends BrokerCommand {
             description = "AMQP endpoint; amqps://HOST:PORT for TLS (default: discovered over HTTP).")
     private @Nullable AmqpEndpoint amqp;
 
-    private final OutputStream out;
-
-    AmqpConsumerCommand(OutputStream out) {
-        this.out = out;
-    }
-
     /** Returns the exit code. */
     abstract int run(HttpApiClient api, Channel channel) throws IOException, InterruptedException;
 
@@ -111,10 +103,9 @@ abstract class AmqpConsumerCommand extends BrokerCommand {
             case JSON -> JsonYamlCodec.line(DeliveryToJsonConverter.json(envelope, properties, body))
                     .getBytes(StandardCharsets.UTF_8);
         };
-        out.write(bytes);
-        out.write('\n');
-        out.flush();
-        if (out instanceof PrintStream stream && stream.checkError()) {
+        System.out.write(bytes);
+        System.out.write('\n');
+        if (System.out.checkError()) { // also flushes
             throw new IOException("standard output is closed");
         }
     }

@@ -25,7 +25,9 @@ import java.security.cert.CertificateException;
 import java.util.Arrays;
 import java.util.Comparator;
 import java.util.List;
+import java.util.Objects;
 import java.util.concurrent.TimeoutException;
+import java.util.stream.Stream;
 import javax.net.ssl.SSLContext;
 import javax.net.ssl.SSLException;
 import org.jspecify.annotations.Nullable;
@@ -134,54 +136,39 @@ record AmqpEndpoint(String host, int port, boolean tls) {
 
     /** Translates a failure of a new or established connection into an error for the user. */
     RuntimeException failure(HttpClientConfig config, Throwable failure) {
-        String prefix = "cannot receive from " + this;
-        for (Throwable each = failure; each != null; each = each.getCause()) {
-            switch (each) {
-                case ShutdownSignalException closed when replyText(closed) instanceof String text -> {
-                    return new RequestFailedException(400, text);
-                }
-                case CertPathBuilderException _ -> {
-                    return untrusted(config, prefix);
-                }
-                case CertPathValidatorException e when e.getCause() == null -> {
-                    return untrusted(config, prefix);
-                }
-                case CertificateException e when e.getCause() == null -> {
-                    return new BrokerUnreachableException(
-                            prefix + ": certificate is not valid for this host or date: " + e.getMessage(),
-                            List.of("use a host name listed in the certificate: --amqp amqps://HOST:PORT"));
-                }
-                case SSLException e when e.getCause() == null -> {
-                    return new BrokerUnreachableException(
-                            prefix + ": TLS handshake failed",
-                            List.of("if the port does not use TLS, try --amqp amqp://" + this, ENDPOINT_HINT));
-                }
-                case MalformedFrameException _ -> {
-                    return new BrokerUnreachableException(prefix + ": invalid AMQP response", portHints());
-                }
-                case ConnectException _ -> {
-                    return new BrokerUnreachableException(prefix + ": connection refused", List.of(ENDPOINT_HINT));
-                }
-                case UnknownHostException _ -> {
-                    return new BrokerUnreachableException(prefix + ": unknown host " + host, List.of(ENDPOINT_HINT));
-                }
-                case SocketTimeoutException _,TimeoutException _ -> {
-                    return new BrokerUnreachableException(prefix + ": connection timeout", portHints());
-                }
-                case EOFException _,SocketException _ -> {
-                    return new BrokerUnreachableException(prefix + ": connection closed by the peer", portHints());
-                }
-                default -> {
-                    continue; // inspect the cause
-                }
-            }
-        }
-        return new BrokerUnreachableException(prefix + ": " + failure.getMessage(), List.of(ENDPOINT_HINT));
+        return Stream.iterate(failure, Objects::nonNull, Throwable::getCause)
+                .flatMap(cause -> Stream.ofNullable(diagnose(config, cause)))
+                .findFirst()
+                .orElseGet(() -> unreachable(String.valueOf(failure.getMessage()), List.of(ENDPOINT_HINT)));
     }
 
-    private static BrokerUnreachableException untrusted(HttpClientConfig config, String prefix) {
-        return new BrokerUnreachableException(
-                prefix + ": the broker's certificate is not trusted: --ca FILE", config.untrustedCertificateHints());
+    /** Returns null if only the cause of the failure can tell the reason. */
+    private @Nullable RuntimeException diagnose(HttpClientConfig config, Throwable failure) {
+        return switch (failure) {
+            case ShutdownSignalException closed when replyText(closed) instanceof String text ->
+                new RequestFailedException(400, text);
+            case CertPathBuilderException _ -> untrusted(config);
+            case CertPathValidatorException e when e.getCause() == null -> untrusted(config);
+            case CertificateException e when e.getCause() == null -> unreachable(
+                    "certificate is not valid for this host or date: " + e.getMessage(),
+                    List.of("use a host name listed in the certificate: --amqp amqps://HOST:PORT"));
+            case SSLException e when e.getCause() == null -> unreachable("TLS handshake failed",
+                    List.of("if the port does not use TLS, try --amqp amqp://" + this, ENDPOINT_HINT));
+            case MalformedFrameException _ -> unreachable("invalid AMQP response", portHints());
+            case ConnectException _ -> unreachable("connection refused", List.of(ENDPOINT_HINT));
+            case UnknownHostException _ -> unreachable("unknown host " + host, List.of(ENDPOINT_HINT));
+            case SocketTimeoutException _,TimeoutException _ -> unreachable("connection timeout", portHints());
+            case EOFException _,SocketException _ -> unreachable("connection closed by the peer", portHints());
+            default -> null;
+        };
+    }
+
+    private BrokerUnreachableException unreachable(String reason, List<String> hints) {
+        return new BrokerUnreachableException("cannot receive from " + this + ": " + reason, hints);
+    }
+
+    private BrokerUnreachableException untrusted(HttpClientConfig config) {
+        return unreachable("the broker's certificate is not trusted: --ca FILE", config.untrustedCertificateHints());
     }
 
     private List<String> portHints() {
@@ -193,11 +180,9 @@ record AmqpEndpoint(String host, int port, boolean tls) {
 
     /** Returns null unless the broker closed the channel or connection. */
     private static @Nullable String replyText(ShutdownSignalException closed) {
-        return switch (closed.getReason()) {
-            case com.rabbitmq.client.AMQP.Channel.Close close when !closed.isInitiatedByApplication() ->
-                close.getReplyText();
-            case com.rabbitmq.client.AMQP.Connection.Close close when !closed.isInitiatedByApplication() ->
-                close.getReplyText();
+        return switch (closed.isInitiatedByApplication() ? null : closed.getReason()) {
+            case com.rabbitmq.client.AMQP.Channel.Close close -> close.getReplyText();
+            case com.rabbitmq.client.AMQP.Connection.Close close -> close.getReplyText();
             case null, default -> null;
         };
     }

@@ -1,6 +1,7 @@
 package io.sluicemq.cli.admin;
 
 import io.sluicemq.cli.text.JsonYamlCodec;
+import io.sluicemq.management.http.route.ApiJson;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
 import tools.jackson.core.JacksonException;
@@ -25,9 +26,9 @@ final class ArgumentValueParser {
             try {
                 return JsonYamlCodec.read(text);
             } catch (JacksonException e) {
-                return JsonYamlCodec.text(text); // for example 007, or a literal brace
+                return ApiJson.value(text); // for example 007, or a literal brace
             }
         }
-        return JsonYamlCodec.text(text);
+        return ApiJson.value(text);
     }
 }

@@ -14,9 +14,7 @@ import tools.jackson.databind.JsonNode;
 /** {@code sluicemq auth}: explains access decisions. */
 @Command(
         name = "auth",
-        mixinStandardHelpOptions = true,
         description = "Explain what a user may do.",
-        synopsisSubcommandLabel = "COMMAND",
         subcommands = AuthCommand.CanI.class,
         footer = {"", "  sluicemq auth can-i ann write orders"})
 public final class AuthCommand extends CommandGroup {
@@ -57,7 +55,7 @@ public final class AuthCommand extends CommandGroup {
                 }
                 JsonNode answer = api.get(HttpApiClient.path("users", account, "can", permission), query);
                 boolean allowed = answer.path("allowed").asBoolean();
-                spec.commandLine().getOut().println((allowed ? "yes: " : "no: ") + answer.path("reason").asString());
+                out().println((allowed ? "yes: " : "no: ") + answer.path("reason").asString());
                 return allowed ? 0 : BrokerConnectionOptions.EXIT_FAILED;
             });
         }

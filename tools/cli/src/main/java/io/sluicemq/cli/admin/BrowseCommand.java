@@ -55,12 +55,8 @@ public final class BrowseCommand extends BrokerCommand {
 
     @Override
     public Integer call() {
-        if (count < 1 || count > 1000) {
-            throw usageError("--count is " + count + ": expected 1 to 1000");
-        }
-        if (bodySize < 0 || bodySize > 1 << 20) {
-            throw usageError("--body-size is " + bodySize + ": expected 0 to 1048576");
-        }
+        requireRange("--count", count, 1, 1000);
+        requireRange("--body-size", bodySize, 0, 1 << 20);
         if (bodyFile == null) {
             return broker.run(api -> browse(api));
         }

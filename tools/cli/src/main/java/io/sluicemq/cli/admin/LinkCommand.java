@@ -1,7 +1,6 @@
 package io.sluicemq.cli.admin;
 
 import io.sluicemq.cli.CommandGroup;
-import io.sluicemq.cli.http.HttpApiClient;
 import io.sluicemq.cli.text.JsonYamlCodec;
 import io.sluicemq.cli.text.UnitFormat;
 import java.util.List;
@@ -38,17 +37,13 @@ public final class LinkCommand extends CommandGroup {
 
         @Override
         public Integer call() {
-            return broker.run(this::release);
-        }
-
-        private int release(HttpApiClient api) {
-            long released =
-                    api.post(api.pathInHost("links", name, "release"), JsonYamlCodec.object()).path("released")
-                            .asLong();
-            JsonNode response = JsonYamlCodec.object().put("released", released);
-            String count = UnitFormat.count(released, "in-doubt message");
-            output.print(response, () -> List.of("Released " + count + "."));
-            return 0;
+            return broker.run(api -> {
+                JsonNode response = api.post(api.pathInHost("links", name, "release"), JsonYamlCodec.object());
+                long count = response.path("released").asLong();
+                output.print(JsonYamlCodec.object().put("released", count),
+                        () -> List.of("Released " + UnitFormat.count(count, "in-doubt message") + "."));
+                return 0;
+            });
         }
     }
 }

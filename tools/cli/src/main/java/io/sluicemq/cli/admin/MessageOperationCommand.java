@@ -9,6 +9,7 @@ import java.util.Map;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
+import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Option;
 import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.node.ObjectNode;
@@ -58,20 +59,21 @@ public abstract class MessageOperationCommand extends BrokerCommand {
     }
 
     final JsonNode run(HttpApiClient api, ObjectNode request) {
-        return follow(this, api, api.post(selection.path(api, action), request));
+        return follow(spec, api, api.post(selection.path(api, action), request));
     }
 
     /** Shows the progress of a started operation, and returns its last status. */
-    static JsonNode follow(BrokerCommand command, HttpApiClient api, JsonNode started) {
+    static JsonNode follow(CommandSpec command, HttpApiClient api, JsonNode started) {
         JsonNode status = started;
         String path = api.pathInHost("operations", status.path("id").asString());
         api.restrictTo(null); // the operation runs on the shard that was asked
-        Thread cancel = new Thread(() -> BrokerConnectionOptions.run(command.spec, api.duplicate(), own -> {
-            command.err().println("cancelled; processed " + own.delete(path, Map.of(), Map.of()).path("processed"));
+        Thread cancel = new Thread(() -> BrokerConnectionOptions.run(command, api.duplicate(), own -> {
+            command.commandLine().getErr()
+                    .println("cancelled; processed " + own.delete(path, Map.of(), Map.of()).path("processed"));
             return 0;
         }));
         Runtime.getRuntime().addShutdownHook(cancel);
-        ProgressReporter progress = new ProgressReporter(command.err());
+        ProgressReporter progress = new ProgressReporter(command.commandLine().getErr());
         try {
             while (List.of("running", "blocked").contains(status.path("state").asString())) {
                 progress.update(status.path("examined").asLong(), status.path("total").asLong(),

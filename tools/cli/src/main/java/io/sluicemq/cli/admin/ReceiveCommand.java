@@ -12,7 +12,6 @@ import io.sluicemq.cli.http.RequestFailedException;
 import io.sluicemq.cli.text.TerminalEscaper;
 import io.sluicemq.cli.text.UnitFormat;
 import java.io.IOException;
-import java.io.OutputStream;
 import java.util.Locale;
 import java.util.Map;
 import java.util.concurrent.BlockingQueue;
@@ -72,14 +71,6 @@ public final class ReceiveCommand extends AmqpConsumerCommand {
     @Option(names = "--outcome", paramLabel = "OUTCOME", defaultValue = "accept",
             description = "How to settle messages: ${COMPLETION-CANDIDATES} (default: ${DEFAULT-VALUE}).")
     private Outcome outcome;
-
-    public ReceiveCommand() {
-        this(System.out);
-    }
-
-    ReceiveCommand(OutputStream out) {
-        super(out);
-    }
 
     @Override
     public Integer call() {
@@ -154,13 +145,12 @@ public final class ReceiveCommand extends AmqpConsumerCommand {
         }
     }
 
+    /** Requeuing waits for the last message. */
     private void settle(Channel channel, Envelope envelope) throws IOException {
-        switch (outcome) {
-            case ACCEPT -> channel.basicAck(envelope.getDeliveryTag(), false);
-            case REJECT -> channel.basicReject(envelope.getDeliveryTag(), false);
-            case REQUEUE -> {
-                return; // requeued after the last message
-            }
+        if (outcome == Outcome.ACCEPT) {
+            channel.basicAck(envelope.getDeliveryTag(), false);
+        } else if (outcome == Outcome.REJECT) {
+            channel.basicReject(envelope.getDeliveryTag(), false);
         }
     }
 

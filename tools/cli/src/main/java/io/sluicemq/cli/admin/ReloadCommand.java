@@ -1,19 +1,16 @@
 package io.sluicemq.cli.admin;
 
+import io.sluicemq.cli.CliCommand;
 import io.sluicemq.cli.http.BrokerConnectionOptions;
 import io.sluicemq.cli.http.HttpApiClient;
 import io.sluicemq.cli.http.RequestFailedException;
 import io.sluicemq.cli.text.JsonYamlCodec;
-import java.io.PrintWriter;
 import java.nio.file.Path;
 import java.util.List;
-import java.util.concurrent.Callable;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
-import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Option;
-import picocli.CommandLine.Spec;
 import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.node.ObjectNode;
 
@@ -25,7 +22,6 @@ import tools.jackson.databind.node.ObjectNode;
  */
 @Command(
         name = "reload",
-        mixinStandardHelpOptions = true,
         description = "Reload the configuration file of a running broker.",
         footer = {
             "",
@@ -34,10 +30,7 @@ import tools.jackson.databind.node.ObjectNode;
             "",
             "  sluicemq reload"
         })
-public final class ReloadCommand implements Callable<Integer> {
-
-    @Spec
-    private CommandSpec spec;
+public final class ReloadCommand extends CliCommand {
 
     @Option(names = "--data", paramLabel = "DIR", description = "Data directory (default: that of the local broker).")
     private @Nullable Path data;
@@ -72,19 +65,17 @@ public final class ReloadCommand implements Callable<Integer> {
             output.print(response);
             return response.has("problems") ? spec.exitCodeOnInvalidInput() : result;
         }
-        PrintWriter out = spec.commandLine().getOut();
-        PrintWriter err = spec.commandLine().getErr();
         if (response.has("problems")) {
-            texts(response, "problems").forEach(err::println);
-            err.println(spec.qualifiedName() + ": invalid configuration; no changes were applied");
+            texts(response, "problems").forEach(err()::println);
+            err().println(spec.qualifiedName() + ": invalid configuration; no changes were applied");
             return spec.exitCodeOnInvalidInput();
         }
         List<String> applied = texts(response, "applied");
-        out.println("Reloaded " + response.path("file").asString() + ": "
+        out().println("Reloaded " + response.path("file").asString() + ": "
                 + (applied.isEmpty() ? "no changes applied." : "changed " + String.join(", ", applied) + "."));
         List<String> needRestart = texts(response, "needRestart");
         if (!needRestart.isEmpty()) {
-            out.println("Restart required for: " + String.join(", ", needRestart) + ".");
+            out().println("Restart required for: " + String.join(", ", needRestart) + ".");
         }
         return result;
     }

@@ -77,8 +77,7 @@ public final class ReplayCommand extends BrokerCommand {
     }
 
     private JsonNode run(HttpApiClient api, ObjectNode request) {
-        return MessageOperationCommand.follow(
-                this, api, api.post(api.pathInHost("queues", queue, "replay"), request));
+        return MessageOperationCommand.follow(spec, api, api.post(api.pathInHost("queues", queue, "replay"), request));
     }
 
     private int report(JsonNode result) {

@@ -52,10 +52,6 @@ public final class RequestCommand extends AmqpConsumerCommand {
             description = "Time to wait for the reply (default: ${DEFAULT-VALUE}).")
     private long timeoutSeconds;
 
-    public RequestCommand() {
-        super(System.out);
-    }
-
     @Override
     public Integer call() {
         requirePositive("--timeout", timeoutSeconds);

@@ -3,7 +3,6 @@ package io.sluicemq.cli.admin;
 import io.sluicemq.cli.CommandGroup;
 import io.sluicemq.cli.http.HttpApiClient;
 import io.sluicemq.cli.text.JsonYamlCodec;
-import io.sluicemq.cli.text.TerminalEscaper;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
@@ -52,15 +51,16 @@ public final class ShardCommand extends CommandGroup {
 
         @Override
         public Integer call() {
-            return broker.run(api -> execute(api, HttpApiClient.path("shards", shard, spec.name())));
+            return broker.report(api -> {
+                confirm();
+                api.post(HttpApiClient.path("shards", shard, spec.name()), JsonYamlCodec.object());
+                return "Shard " + shard + " " + outcome();
+            });
         }
 
-        abstract int execute(HttpApiClient api, String path);
+        void confirm() {}
 
-        final int report(int exitCode, String text) {
-            err().println(TerminalEscaper.escape("Shard " + shard + " " + text));
-            return exitCode;
-        }
+        abstract String outcome();
     }
 
     @Command(
@@ -70,9 +70,8 @@ public final class ShardCommand extends CommandGroup {
     static final class TransferCatalog extends Action {
 
         @Override
-        int execute(HttpApiClient api, String path) {
-            api.post(path, JsonYamlCodec.object());
-            return report(0, "now holds the catalog.");
+        String outcome() {
+            return "now holds the catalog.";
         }
     }
 
@@ -92,10 +91,13 @@ public final class ShardCommand extends CommandGroup {
         private ConfirmationPrompt confirmation;
 
         @Override
-        int execute(HttpApiClient api, String path) {
+        void confirm() {
             confirmation.require("Give up the missing and the unused virtual hosts of shard " + shard);
-            api.post(path, JsonYamlCodec.object());
-            return report(0, "serves its virtual hosts.");
+        }
+
+        @Override
+        String outcome() {
+            return "serves its virtual hosts.";
         }
     }
 
@@ -119,11 +121,10 @@ public final class ShardCommand extends CommandGroup {
 
         @Override
         public Integer call() {
-            return broker.run(api -> {
+            return broker.report(api -> {
                 confirmation.require("Replace the catalog with the newest copy of the connected shards");
                 api.post(HttpApiClient.path("shards", "recover"), JsonYamlCodec.object().put("force", force));
-                err().println("The catalog is recovered. Check 'sluicemq shard status'.");
-                return 0;
+                return "The catalog is recovered. Check 'sluicemq shard status'.";
             });
         }
     }

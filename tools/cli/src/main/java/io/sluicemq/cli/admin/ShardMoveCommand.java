@@ -11,7 +11,6 @@ import java.util.List;
 import java.util.Map;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
-import picocli.CommandLine;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
@@ -65,8 +64,7 @@ abstract class ShardMoveCommand extends BrokerCommand {
         requirePositive("--timeout", timeout);
         ObjectNode request = request();
         if ((dryRun || discard) && (cancel || request == null)) {
-            throw new CommandLine.ParameterException(
-                    spec.commandLine(), "--dry-run and --discard-non-persistent need a shard, and exclude --cancel");
+            throw usageError("--dry-run and --discard-non-persistent need a shard, and exclude --cancel");
         }
         return broker.run(api -> {
             if (cancel) {

@@ -39,10 +39,6 @@ public final class SubscribeCommand extends AmqpConsumerCommand {
     @Option(names = "--count", paramLabel = "N", description = "Exit after this many messages.")
     private long count = Long.MAX_VALUE;
 
-    public SubscribeCommand() {
-        super(System.out);
-    }
-
     @Override
     public Integer call() {
         requirePositive("--count", count);

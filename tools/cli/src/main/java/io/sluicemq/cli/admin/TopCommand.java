@@ -4,7 +4,6 @@ import io.sluicemq.cli.http.BrokerConnectionOptions;
 import io.sluicemq.cli.http.BrokerUnreachableException;
 import io.sluicemq.cli.http.HttpApiClient;
 import java.io.IOException;
-import java.io.PrintWriter;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
@@ -51,8 +50,8 @@ public final class TopCommand extends BrokerCommand {
     @Override
     public Integer call() {
         TopCommandView view = switch (kind) {
-            case "queues", "queue", "q" -> TopCommandView.queues(by);
-            case "connections", "connection", "conn" -> TopCommandView.connections(by);
+            case "queues", "queue", "q" -> TopCommandView.of(true, by);
+            case "connections", "connection", "conn" -> TopCommandView.of(false, by);
             default -> throw usageError("unknown kind '" + kind + "': expected queues or connections");
         };
         if (view == null) {
@@ -61,27 +60,24 @@ public final class TopCommand extends BrokerCommand {
         if (!(interval >= 0.1 && interval <= 3600)) {
             throw usageError("--interval is " + interval + ": expected 0.1 to 3600 seconds");
         }
-        if (limit != null && (limit < 1 || limit > 500)) {
-            throw usageError("--limit is " + limit + ": expected 1 to 500");
-        }
+        requireRange("--limit", limit, 1, 500);
         return broker.run(api -> once || !InteractiveTerminal.isAttached() ? plain(api, view) : live(api, view));
     }
 
     private int plain(HttpApiClient api, TopCommandView view) {
-        PrintWriter out = spec.commandLine().getOut();
         try {
             if (once && view.needsTwoSamples()) {
                 view.refresh(api, rows(TopCommandView.DEFAULT_ROWS));
                 TimeUnit.MILLISECONDS.sleep(millis());
             }
             while (true) {
-                view.refresh(api, rows(TopCommandView.DEFAULT_ROWS)).forEach(out::println);
-                out.flush();
-                if (once || out.checkError()) {
+                view.refresh(api, rows(TopCommandView.DEFAULT_ROWS)).forEach(out()::println);
+                out().flush();
+                if (once || out().checkError()) {
                     return 0; // done, or the pipe is closed
                 }
                 TimeUnit.MILLISECONDS.sleep(millis());
-                out.println();
+                out().println();
             }
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
@@ -103,13 +99,12 @@ public final class TopCommand extends BrokerCommand {
     }
 
     private int live(HttpApiClient api, TopCommandView view) {
-        PrintWriter out = spec.commandLine().getOut();
         AnsiStyle style = AnsiStyle.ofTerminal();
-        try (InteractiveTerminal terminal = new InteractiveTerminal(out)) {
+        try (InteractiveTerminal terminal = new InteractiveTerminal(out())) {
             do {
                 InteractiveTerminal.Size size = terminal.size();
-                out.print(HOME + screen(frame(api, view, size), size, style));
-                out.flush();
+                out().print(HOME + screen(frame(api, view, size), size, style));
+                out().flush();
             } while (!terminal.awaitQuit(millis()));
             return 0;
         } catch (IOException e) {

@@ -49,15 +49,9 @@ final class TopCommandView {
     }
 
     /** Returns null for an unknown sort key. */
-    static @Nullable TopCommandView queues(String by) {
-        String column = ListResourcesCommand.SORT_ALIASES.get(by);
-        return column == null ? null : new TopCommandView(true, by, column);
-    }
-
-    /** Returns null for an unknown sort key. */
-    static @Nullable TopCommandView connections(String by) {
-        String column = CONNECTION_COLUMNS.get(by);
-        return column == null ? null : new TopCommandView(false, by, column);
+    static @Nullable TopCommandView of(boolean ofQueues, String by) {
+        String column = (ofQueues ? ListResourcesCommand.SORT_ALIASES : CONNECTION_COLUMNS).get(by);
+        return column == null ? null : new TopCommandView(ofQueues, by, column);
     }
 
     /** Connection rates are computed from the difference between two samples. */

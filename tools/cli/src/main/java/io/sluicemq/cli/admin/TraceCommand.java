@@ -48,9 +48,7 @@ public final class TraceCommand extends BrokerCommand {
 
     @Override
     public Integer call() {
-        if (count < 1 || count > 1000) {
-            throw usageError("--count is " + count + ": expected 1 to 1000");
-        }
+        requireRange("--count", count, 1, 1000);
         ObjectNode request = conditions.json(ids).put("count", count);
         if (ids.size() == 1 && !request.hasNonNull("selector") && COMPARISON.matcher(ids.getFirst()).find()) {
             request.put("selector", ids.getFirst()).remove("ids");

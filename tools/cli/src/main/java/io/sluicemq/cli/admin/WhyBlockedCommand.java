@@ -8,6 +8,7 @@ import io.sluicemq.management.http.flow.AddressReport;
 import io.sluicemq.management.http.flow.IncidentReport;
 import io.sluicemq.management.http.flow.ResourceReport;
 import io.sluicemq.management.http.flow.WaitReport;
+import io.sluicemq.management.http.route.RecordJson;
 import java.time.ZoneId;
 import java.util.ArrayList;
 import java.util.HashMap;
@@ -71,7 +72,7 @@ public final class WhyBlockedCommand extends BrokerCommand {
         }
         if (allResources) {
             if (since != null) {
-                throw new ParameterException(spec.commandLine(), "--resources cannot be combined with --since");
+                throw usageError("--resources cannot be combined with --since");
             }
             query.put("resources", "true");
         }
@@ -136,10 +137,10 @@ public final class WhyBlockedCommand extends BrokerCommand {
     private List<String> lines(JsonNode response) {
         AddressReport report = AddressReport.fromJson(response);
         List<String> links = LinkReport.lines(response);
-        List<String> waits = BlockedProducerReport.lines(WaitReport.fromJson(response), report);
-        List<String> resources = lines(ResourceReport.fromJson(response));
+        List<String> waits = BlockedProducerReport.lines(RecordJson.read(response, WaitReport.class), report);
+        List<String> resources = lines(RecordJson.read(response, ResourceReport.class));
         boolean blocked = !report.addresses().isEmpty() || report.resourceAlarm() != null;
-        IncidentReport incidents = IncidentReport.fromJson(response);
+        IncidentReport incidents = RecordJson.read(response, IncidentReport.class);
         List<List<String>> sections = new ArrayList<>(List.of(waits, resources));
         sections.addAll(IncidentReportFormat.paragraphs(incidents));
         sections.add(links);

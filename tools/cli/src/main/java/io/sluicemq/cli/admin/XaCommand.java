@@ -39,19 +39,18 @@ public final class XaCommand extends CommandGroup {
 
         @Override
         public Integer call() {
-            return broker.run(api -> print(api.get(api.pathInHost("xa"))));
-        }
-
-        private int print(JsonNode branches) {
-            output.print(branches, JsonColumn.table(branches, false, List.of(
-                    text("XID", CellFormat.text("xid")),
-                    text("STATE", CellFormat.text("state")),
-                    text("USER", CellFormat.text("user")),
-                    number("AGE", CellFormat.millis("age_ms")),
-                    number("SENDS", CellFormat.text("sends")),
-                    number("ACKS", CellFormat.text("acknowledgements")),
-                    text("QUEUES", CellFormat.text("queues")))));
-            return 0;
+            return broker.run(api -> {
+                JsonNode branches = api.get(api.pathInHost("xa"));
+                output.print(branches, JsonColumn.table(branches, false, List.of(
+                        text("XID", CellFormat.text("xid")),
+                        text("STATE", CellFormat.text("state")),
+                        text("USER", CellFormat.text("user")),
+                        number("AGE", CellFormat.millis("age_ms")),
+                        number("SENDS", CellFormat.text("sends")),
+                        number("ACKS", CellFormat.text("acknowledgements")),
+                        text("QUEUES", CellFormat.text("queues")))));
+                return 0;
+            });
         }
     }
 

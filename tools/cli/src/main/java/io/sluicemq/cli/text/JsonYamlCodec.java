@@ -1,9 +1,10 @@
 package io.sluicemq.cli.text;
 
 import java.util.Locale;
-import java.util.Map;
 import java.util.Set;
 import java.util.regex.Pattern;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
 import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.SerializationFeature;
 import tools.jackson.databind.json.JsonMapper;
@@ -34,10 +35,6 @@ public final class JsonYamlCodec {
         return COMPACT.createArrayNode();
     }
 
-    public static JsonNode text(String text) {
-        return COMPACT.getNodeFactory().stringNode(text);
-    }
-
     /** @throws tools.jackson.core.JacksonException if the input is not valid JSON */
     public static JsonNode read(byte[] json) {
         return COMPACT.readTree(json);
@@ -65,50 +62,20 @@ public final class JsonYamlCodec {
 
     /** Returns YAML without a trailing newline. */
     public static String yaml(JsonNode json) {
-        StringBuilder yaml = new StringBuilder();
-        if (json.isContainer() && !json.isEmpty()) {
-            block(json, 0, yaml);
-        } else {
-            yaml.append(scalar(json)).append('\n');
-        }
-        return TerminalEscaper.escapeMultiline(yaml.substring(0, yaml.length() - 1));
+        return TerminalEscaper.escapeMultiline(yaml(json, "\n"));
     }
 
-    private static void block(JsonNode json, int depth, StringBuilder yaml) {
-        String indent = "  ".repeat(depth);
-        boolean first = true;
-        if (json instanceof ObjectNode object) {
-            for (Map.Entry<String, JsonNode> each : object.properties()) {
-                yaml.append(first ? "" : indent);
-                first = false;
-                yaml.append(quoted(each.getKey())).append(':');
-                value(each.getValue(), depth + 1, yaml);
-            }
-        } else {
-            for (JsonNode each : json) {
-                yaml.append(first ? "" : indent).append('-');
-                first = false;
-                if (each.isContainer() && !each.isEmpty()) {
-                    yaml.append(' ');
-                    block(each, depth + 1, yaml); // starts on the hyphen's line
-                } else {
-                    yaml.append(' ').append(scalar(each)).append('\n');
-                }
-            }
+    /** @param newline starts a line at the indentation of this value */
+    private static String yaml(JsonNode json, String newline) {
+        if (json.isEmpty()) { // also true of a scalar
+            return json.isString() ? quoted(json.asString()) : COMPACT.writeValueAsString(json);
         }
-    }
-
-    private static void value(JsonNode json, int depth, StringBuilder yaml) {
-        if (json.isContainer() && !json.isEmpty()) {
-            yaml.append('\n').append("  ".repeat(depth));
-            block(json, depth, yaml);
-        } else {
-            yaml.append(' ').append(scalar(json)).append('\n');
-        }
-    }
-
-    private static String scalar(JsonNode json) {
-        return json.isString() ? quoted(json.asString()) : COMPACT.writeValueAsString(json);
+        String nested = newline + "  ";
+        Stream<String> entries = json.isArray()
+                ? json.valueStream().map(each -> "- " + yaml(each, nested))
+                : json.propertyStream().map(each -> quoted(each.getKey()) + ":"
+                        + (each.getValue().isEmpty() ? " " : nested) + yaml(each.getValue(), nested));
+        return entries.collect(Collectors.joining(newline));
     }
 
     /** Quotes ambiguous strings with JSON syntax, which is valid YAML. */

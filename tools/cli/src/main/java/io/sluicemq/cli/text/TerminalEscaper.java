@@ -19,25 +19,15 @@ public final class TerminalEscaper {
     }
 
     private static String escaped(String text, boolean keepsLines) {
-        StringBuilder escaped = null;
-        for (int i = 0; i < text.length();) {
-            int point = text.codePointAt(i);
-            int length = Character.charCount(point);
+        StringBuilder escaped = new StringBuilder(text.length());
+        text.codePoints().forEach(point -> {
             if (isPlain(point) || keepsLines && point == '\n') {
-                if (escaped != null) {
-                    escaped.appendCodePoint(point);
-                }
+                escaped.appendCodePoint(point);
             } else {
-                if (escaped == null) {
-                    escaped = new StringBuilder(text.length() + 16).append(text, 0, i);
-                }
-                for (int k = i; k < i + length; k++) {
-                    escaped.append(String.format("\\u%04x", (int) text.charAt(k)));
-                }
+                Character.toString(point).chars().forEach(unit -> escaped.append("\\u%04x".formatted(unit)));
             }
-            i += length;
-        }
-        return escaped == null ? text : escaped.toString();
+        });
+        return escaped.toString();
     }
 
     private static boolean isPlain(int point) {

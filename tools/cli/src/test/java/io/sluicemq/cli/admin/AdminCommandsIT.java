@@ -19,6 +19,7 @@ import io.sluicemq.management.http.HttpApi;
 import io.sluicemq.management.http.flow.AddressReport;
 import io.sluicemq.management.http.flow.WaitReport;
 import io.sluicemq.management.http.route.ApiResponse;
+import io.sluicemq.management.http.route.RecordJson;
 import java.io.IOException;
 import java.io.PrintWriter;
 import java.io.StringWriter;
@@ -60,7 +61,7 @@ class AdminCommandsIT {
 
     @BeforeEach
     void open() throws IOException {
-        socket = AdminSocket.open(directory, () -> request -> {
+        socket = AdminSocket.open(directory, 0, () -> request -> {
             requests.add(request);
             return response;
         });
@@ -157,7 +158,7 @@ class AdminCommandsIT {
             ConnectionView waiting = new ConnectionView(
                     "client 1", "/", "u", "u", "p", "", "", 0, 0, ConnectionDetails.UNKNOWN,
                     Map.of(reason, "the holder"));
-            response = ApiResponse.of(WaitReport.of(List.of(waiting, waiting)).toJson());
+            response = ApiResponse.of(RecordJson.write(WaitReport.of(List.of(waiting, waiting))));
 
             assertThat(run(new WhyBlockedCommand())).isZero();
 
