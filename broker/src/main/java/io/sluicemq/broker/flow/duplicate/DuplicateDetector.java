@@ -13,8 +13,8 @@ import io.sluicemq.base.LoopOwned;
 import io.sluicemq.broker.eventloop.LoopStorage;
 import io.sluicemq.broker.eventloop.QueueProxy;
 import io.sluicemq.broker.eventloop.RoutingResult;
-import io.sluicemq.broker.observe.metrics.LoopCounters;
 import io.sluicemq.broker.journal.ExactlyOnceCompletion;
+import io.sluicemq.broker.observe.metrics.LoopCounters;
 import java.util.concurrent.CompletableFuture;
 import org.jspecify.annotations.Nullable;
 
