@@ -151,6 +151,12 @@ final class EmbeddedConservationBroker implements ConservationBroker, AutoClosea
         unchecked(broker::reload);
     }
 
+    /** Removes the diverts, and the permission of the user {@code d} for its topic. */
+    void revokeTopicOfDevice() {
+        unchecked(() -> Files.writeString(file, CONFIGURATION.formatted("").replace("[cmd.d]", "[cmd.none]")));
+        unchecked(broker::reload);
+    }
+
     @Override
     public CompletableFuture<JsonNode> apply(MessageAction.Kind action) {
         return request("POST", "queues/%2F/dead/" + action.label(), "{}");

@@ -125,13 +125,15 @@ class ArrivalAndRemovalTest {
         awaitDeadLetters(1);
         String session = broker.deadLetters().getFirst().queue();
         broker.apply(Kind.DELETE).join();
-        stomp.send("/queue/orders", "secret");
+        device.disconnect();
+        stomp.send("/topic/cmd.d", "secret");
 
-        broker.request("POST", "queues/%2F/orders/move", "{'queue':'" + session + "'}").join();
+        broker.revokeTopicOfDevice();
+        stomp.close();
+        connect();
 
         awaitDeadLetters(1);
-        expectRemovals(Map.of(RemovalReason.REJECTED, 1L, RemovalReason.DELETED, 1L, RemovalReason.MOVED, 1L,
-                RemovalReason.UNDELIVERABLE, 1L));
+        expectRemovals(Map.of(RemovalReason.REJECTED, 1L, RemovalReason.DELETED, 1L, RemovalReason.UNDELIVERABLE, 1L));
         JsonNode queue =
                 broker.request("GET", "queues/%2F/" + URLEncoder.encode(session, StandardCharsets.UTF_8), "").join();
         assertThat(queue.path("removed_messages")).hasToString("{\"rejected\":1,\"undeliverable\":1}");
