@@ -391,7 +391,7 @@ public final class ServerSession implements BrokerSession, QueueOwner, UnsentMes
         }
         spec.user().usage().channels().release(openChannels);
         spec.user().usage().connections().release(1);
-        host.usage().connections().release(1);
+        SessionRegistry.connectionQuota(spec, host).release(1);
         host.freeze().leave();
         releaseClientId(callback);
     }

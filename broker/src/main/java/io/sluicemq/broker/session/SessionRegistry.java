@@ -8,6 +8,7 @@ import io.sluicemq.api.admin.ManagementService;
 import io.sluicemq.api.message.MessageEncoder;
 import io.sluicemq.api.session.Broker.SessionSpec;
 import io.sluicemq.api.session.BrokerSession;
+import io.sluicemq.api.shard.ShardNetwork;
 import io.sluicemq.base.LogEvent;
 import io.sluicemq.base.LogRateLimiter;
 import io.sluicemq.base.Loop;
@@ -151,7 +152,7 @@ public final class SessionRegistry {
             return;
         }
         Quota userQuota = spec.user().usage().connections();
-        Quota hostQuota = host.usage().connections();
+        Quota hostQuota = connectionQuota(spec, host);
         if (!hostQuota.tryAcquire()) {
             callback.onFailure(
                     limitReached("connections", host.name(), host.name(), hostQuota.limit(), spec.name()));
@@ -247,5 +248,10 @@ public final class SessionRegistry {
     void logDropped(ServerSession session, int messages) {
         LogEvent.PARKED_MESSAGES_DROPPED.log(LOG, droppedLines, context.loop().nanoTime(),
                 "Dropped {} blocked, unconfirmed messages because connection {} closed", messages, session);
+    }
+
+    /** Clients must not lock out a link between virtual hosts, so it neither uses nor obeys the limit of either. */
+    static Quota connectionQuota(SessionSpec spec, VirtualHost host) {
+        return (spec.user().name().equals(ShardNetwork.USER) ? spec.user().usage() : host.usage()).connections();
     }
 }

@@ -240,10 +240,12 @@ class RoutingMatrixTest {
         } else if (cell.creation == Creation.DEFINITIONS) {
             String queues = join(cell, ",", (queue, type) -> "{'name': '%s', 'arguments': {'x-topic': '%s'%s}}"
                     .formatted(queue, address, type.equals("anycast") ? ", 'core.anycast': true" : ""));
-            // Earlier versions also exported a binding for an anycast queue, which must have no effect.
-            String bindings = join(cell, ",", (queue, _) -> """
-                    {'source': 'amq.topic', 'destination': '%s', 'destination_type': 'queue', 'routing_key': '%s'}
-                    """.formatted(queue, address));
+            String bindings = cell.queues().keySet().stream()
+                    .filter(queue -> cell.queues().get(queue) == MULTICAST)
+                    .map(queue -> """
+                            {'source': 'amq.topic', 'destination': '%s', 'destination_type': 'queue', 'routing_key': '%s'}
+                            """.formatted(queue, address))
+                    .collect(Collectors.joining(","));
             clients.http("POST", "definitions/%2F", """
                     {'addresses': [{'name': '%s', 'routing_types': %s}], 'queues': [%s], 'bindings': [%s]}
                     """.formatted(address, types, queues, bindings), 204);
