@@ -79,7 +79,6 @@
     <analysis.phase>none</analysis.phase>
     <test.jit.optimizing>-XX:TieredStopAtLevel=1</test.jit.optimizing>
     <test.tier.flags>-Xmn384m -XX:+UnlockDiagnosticVMOptions -XX:-BytecodeVerificationRemote</test.tier.flags>
-    <test.system.forks>2</test.system.forks>
     <!-- The integration tests of this tier are cheap, so they share the JVM of their module's unit tests. -->
     <surefire.integration.tests>**/*IT.java</surefire.integration.tests>
     <failsafe.integration.tests>none</failsafe.integration.tests>
@@ -680,7 +679,6 @@
         <!-- Inlines less to compile faster. -->
         <test.jit.optimizing>-XX:FreqInlineSize=35 -XX:MaxInlineLevel=4 -XX:InlineSmallCode=500</test.jit.optimizing>
         <test.tier.flags/>
-        <test.system.forks>3</test.system.forks>
         <surefire.integration.tests>none</surefire.integration.tests>
         <failsafe.integration.tests>**/*IT.java</failsafe.integration.tests>
       </properties>

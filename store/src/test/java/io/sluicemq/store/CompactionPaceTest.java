@@ -8,6 +8,7 @@ import java.nio.ByteBuffer;
 import java.util.ArrayDeque;
 import java.util.HashMap;
 import java.util.Map;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
@@ -16,6 +17,7 @@ import org.junit.jupiter.params.provider.CsvSource;
  * Compaction beside writers that saturate the disk. The disk makes one write and one sync per round, and the writers take
  * the free append buffers before compaction can. Sizes are 1/256 of the defaults.
  */
+@Tag("full")
 class CompactionPaceTest implements CompactionListener {
 
     private static final int SEGMENT_BYTES = 256 << 10;

@@ -41,6 +41,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** Two shards with a stub protocol, whose handshake is its four-letter header. Clients enter at {@code a}. */
+@Tag("full")
 class HandoverServiceIT {
 
     private static final String HOST = "127.0.0.1";
@@ -117,7 +118,6 @@ class HandoverServiceIT {
     }
 
     @Test
-    @Tag("full")
     void shouldReportADifferentSecretToTheClient() throws Exception {
         b.secret = "another";
         assertThat(refusal()).contains("Unavailable", "shards.secret");
@@ -153,7 +153,6 @@ class HandoverServiceIT {
 
     @ParameterizedTest
     @ValueSource(booleans = {true, false})
-    @Tag("full")
     void shouldStopReadingForABlockedTargetAndReportAReset(boolean drains) throws Exception {
         CompletableFuture<BlockedReader> reader = new CompletableFuture<>();
         b.sessions = wire -> {

@@ -38,12 +38,14 @@ import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** Limits that cover a topic as a whole: stored messages, rings, paging and diverted copies. */
+@Tag("full")
 class TopicLimitTest {
 
     private static final String TOPICS = AddressOperations.TOPIC_EXCHANGE;

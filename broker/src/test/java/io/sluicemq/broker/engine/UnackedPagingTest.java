@@ -23,11 +23,13 @@ import java.util.List;
 import java.util.Map;
 import java.util.Random;
 import java.util.stream.IntStream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** Unacknowledged, requeued, scheduled and dead-lettering messages leave memory. */
+@Tag("full")
 class UnackedPagingTest {
 
     private static final long BUDGET = 1 << 20;

@@ -14,10 +14,12 @@ import java.time.Duration;
 import java.util.Set;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import tools.jackson.databind.JsonNode;
 
 /** The history and the metrics, as an administrator and as the monitor of another virtual host see them. */
+@Tag("full")
 class TenantHistoryIT {
 
     private static SluiceMQ broker;

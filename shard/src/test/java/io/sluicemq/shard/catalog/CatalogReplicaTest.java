@@ -16,9 +16,11 @@ import java.util.Map;
 import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** Three replicas on one thread. The catalog is on a, and the virtual host starts on b. */
+@Tag("full")
 class CatalogReplicaTest {
 
     private static final List<String> ALL = List.of("a", "b", "c");

@@ -6,10 +6,12 @@ import io.sluicemq.security.ResourceNamePattern;
 import java.io.IOException;
 import java.util.Base64;
 import java.util.regex.Pattern;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
+@Tag("full")
 class RabbitMqTranslatorTest extends ImportFixture {
 
     @Test

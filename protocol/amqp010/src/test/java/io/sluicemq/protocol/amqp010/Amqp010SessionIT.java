@@ -19,6 +19,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
 /** The session, message and flow-control rules that the Qpid JMS client does not exercise. */
+@Tag("full")
 class Amqp010SessionIT {
 
     private final HeldStoreBroker broker = new HeldStoreBroker();
@@ -191,7 +192,6 @@ class Amqp010SessionIT {
     }
 
     @Test
-    @Tag("full")
     void shouldDelayADeletionWhileTheAlternateIsFull() {
         fillQueueWithAlternate("full", 1500, "x".repeat(1000));
         long delete = consumer.send(deleteWork());
@@ -292,7 +292,6 @@ class Amqp010SessionIT {
     }
 
     @Test
-    @Tag("full")
     void shouldCarryALargeBodyOfUndeclaredLength() {
         String body = "0123456789".repeat(150_000);
         producer.publish("", "q", false, body);
@@ -383,7 +382,6 @@ class Amqp010SessionIT {
 
     /** An exception on a loop fails the test, and so does anything that a dropped connection leaves behind. */
     @Test
-    @Tag("full")
     void shouldSurviveMutatedConversations() {
         Map<String, Object> headers = Map.of("n", 1, "list", List.of("a", Map.of("k", 2L)), "JMSXGroupID", "g");
         consumer.send(StructType.QUEUE_DECLARE

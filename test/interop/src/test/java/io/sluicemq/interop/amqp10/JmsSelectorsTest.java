@@ -33,6 +33,7 @@ import org.junit.jupiter.params.provider.CsvSource;
 /** Selectors as Qpid JMS sends them, over properties and headers of every type. */
 @ExtendWith(InteropExtension.class)
 @DisabledOnRabbitMq("has no selectors")
+@Tag("full")
 class JmsSelectorsTest {
 
     /** Browses the queue with a selector. */

@@ -31,12 +31,14 @@ import org.apache.qpid.protonj2.client.Sender;
 import org.apache.qpid.protonj2.client.SenderOptions;
 import org.apache.qpid.protonj2.client.Tracker;
 import org.apache.qpid.protonj2.client.exceptions.ClientDeliveryStateException;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 
 /** Outcomes sent and received by protonj2-client. */
 @ExtendWith(InteropExtension.class)
 @DisabledOnRabbitMq("counts releases as deliveries")
+@Tag("full")
 class ProtonOutcomesTest {
 
     private static ReceiverOptions undecided() {

@@ -36,12 +36,12 @@ import org.junit.jupiter.params.provider.ValueSource;
 /** Explicit session transactions with protonj2-client. */
 @ExtendWith(InteropExtension.class)
 @DisabledOnRabbitMq("has no transactions in AMQP 1.0")
+@Tag("full")
 class ProtonTransactionsTest {
 
     @ParameterizedTest
     @ValueSource(booleans = {true, false})
     @Spec({"1.0 §4.2", "1.0 §4.3", "1.0 §4.4.1", "1.0 §4.4.4"})
-    @Tag("full")
     void shouldBeAtomic(boolean commits, InteropFixture lab) throws Exception {
         String a = ProtonClient.queue(lab);
         String b = ProtonClient.queue(lab);

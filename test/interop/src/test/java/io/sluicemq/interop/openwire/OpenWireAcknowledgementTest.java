@@ -41,6 +41,7 @@ import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
 @DisabledOnRabbitMq("OpenWire")
+@Tag("full")
 class OpenWireAcknowledgementTest extends OpenWireTestBase {
     private static final String AT_ONCE =
             "jms.redeliveryPolicy.initialRedeliveryDelay=0&jms.redeliveryPolicy.redeliveryDelay=0";
@@ -87,7 +88,6 @@ class OpenWireAcknowledgementTest extends OpenWireTestBase {
         // Both clients send the same acknowledgement, so both messages that it may mean are kept.
         "true, 9159, 3, b1 d9",
         "false, 9159, 3, b1 d9"})
-    @Tag("full")
     void shouldRemoveOnlyWhatARangeProvablyCovers(boolean reorder, String priorities, String batches, String left)
             throws Exception {
         Connection connection = connect("jms.messagePrioritySupported=" + reorder);
@@ -201,7 +201,6 @@ class OpenWireAcknowledgementTest extends OpenWireTestBase {
     }
 
     @Test
-    @Tag("full")
     void shouldRedeliverToAnIdleConsumerWhatAnotherProcessRollsBack() throws Exception {
         XaReceiver receiver = new XaReceiver("1");
         completeInOtherProcess(receiver.prepare("1"), TransactionInfo.ROLLBACK);

@@ -28,6 +28,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 
 /** Opening, tuning and closing connections and channels. */
 @ExtendWith(InteropExtension.class)
+@Tag("full")
 class ConnectionsTest {
 
     /** A failed login gets {@code connection.close} if the client supports it; otherwise the socket is closed. */
@@ -358,7 +359,6 @@ class ConnectionsTest {
 
     /** amqp091-go reports an error if the stream ends before it has processed close-ok. */
     @Test
-    @Tag("full")
     void shouldLetTheClientCloseTheSocket(InteropFixture lab) throws Exception {
         RawAmqp091Client raw = lab.raw();
         raw.readTimeout(60_000);

@@ -19,12 +19,14 @@ import java.time.Duration;
 import java.util.Date;
 import java.util.List;
 import java.util.Map;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 
 /** Dead-letter routing and the x-death history. */
 @ExtendWith(InteropExtension.class)
 @Spec("RabbitMQ dead lettering")
+@Tag("full")
 class DeadLettersTest {
 
     private static BasicProperties expiration(String millis) {

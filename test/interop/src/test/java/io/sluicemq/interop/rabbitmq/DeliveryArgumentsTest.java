@@ -27,6 +27,7 @@ import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** Arguments and timeouts that affect delivery are either applied or refused. */
+@Tag("full")
 class DeliveryArgumentsTest {
 
     private static final Map<String, Object> TIMEOUT = Map.of("x-consumer-timeout", 200);
@@ -69,7 +70,6 @@ class DeliveryArgumentsTest {
 
     @ParameterizedTest
     @ValueSource(strings = {"queue", "consumer", "address", "get"})
-    @Tag("full")
     void shouldCloseChannelAtConsumerTimeout(String name) throws Exception {
         declareWithMessage(name, name.equals("queue") || name.equals("get") ? TIMEOUT : Map.of());
         AmqpCloseReason.of(channel, () -> {

@@ -11,6 +11,7 @@ import io.sluicemq.interop.lab.InteropExtension;
 import io.sluicemq.interop.lab.InteropFixture;
 import io.sluicemq.interop.lab.Spec;
 import java.util.Map;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -19,6 +20,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 
 /** Declaring and deleting exchanges, and direct, fanout and topic routing. */
 @ExtendWith(InteropExtension.class)
+@Tag("full")
 class ExchangesTest {
 
     @Test

@@ -18,6 +18,7 @@ import io.sluicemq.interop.lab.Spec;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -25,6 +26,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 
 /** Message time-to-live. */
 @ExtendWith(InteropExtension.class)
+@Tag("full")
 class ExpiryTest {
 
     private static BasicProperties expiration(String millis) {

@@ -16,6 +16,7 @@ import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
 import java.util.Arrays;
 import java.util.stream.Stream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -25,6 +26,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 
 /** Clients that break the protocol. */
 @ExtendWith(InteropExtension.class)
+@Tag("full")
 class ProtocolErrorsTest {
 
     private static final Method PUBLISH = new AMQP.Basic.Publish.Builder().exchange("").routingKey("nowhere").build();

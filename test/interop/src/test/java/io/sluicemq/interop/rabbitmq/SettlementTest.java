@@ -17,6 +17,7 @@ import io.sluicemq.interop.lab.InteropFixture;
 import io.sluicemq.interop.lab.Spec;
 import java.time.Duration;
 import java.util.List;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -24,6 +25,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 
 /** Acknowledging, rejecting and requeueing deliveries. */
 @ExtendWith(InteropExtension.class)
+@Tag("full")
 class SettlementTest {
 
     /** Takes messages from a queue without settling them; their tags on the channel are 1 and up. */

@@ -19,11 +19,13 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 
 /** Streams over AMQP 0-9-1. RabbitMQ seeks and filters by chunk, so each message is confirmed before the next is sent. */
 @ExtendWith(InteropExtension.class)
+@Tag("full")
 class StreamsTest {
     private InteropFixture lab;
     private String stream;

@@ -31,6 +31,7 @@ import org.junit.jupiter.api.extension.ExtendWith;
 
 /** Regression tests for confirms, transactions, queue limits and message headers. */
 @ExtendWith(InteropExtension.class)
+@Tag("full")
 class PublishRegressionTest {
 
     @Test
@@ -117,7 +118,6 @@ class PublishRegressionTest {
     @Test
     @BugReport("rabbitmq/rabbitmq-server#14926")
     @Spec("RabbitMQ queue length limit")
-    @Tag("full")
     void shouldDeadLetterDroppedHeadsInTheirOrder(InteropFixture lab) throws Exception {
         String dead = lab.queue();
         String queue = lab.queue(
