@@ -90,7 +90,7 @@ public enum QueueKind {
                     Rule.QUEUE_QUOTA, Rule.PUBLISH_RATE, Rule.DISPATCH_RATE, Rule.EXPIRY, Rule.MESSAGE_EVENTS,
                     Rule.JOURNALS_TRANSIENT));
 
-    /** Who may perform an operation. */
+    /** The users who may perform an operation. */
     public enum Access {
         /** Users whose permissions cover the queue, and its {@linkplain Ownership owner}. */
         PERMITTED,
@@ -107,7 +107,7 @@ public enum QueueKind {
         UNSUPPORTED
     }
 
-    /** What becomes of a message that expires, or that leaves for another reason without being consumed. */
+    /** The handling of a message that expires, or that leaves for another reason without being consumed. */
     public enum Disposal {
         /** The dead-letter settings and delivery limits apply. */
         DEAD_LETTER,

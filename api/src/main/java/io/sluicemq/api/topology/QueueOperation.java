@@ -1,6 +1,6 @@
 package io.sluicemq.api.topology;
 
-/** What a client or an operator can ask of a queue that it names. Each {@link QueueKind} states who may do so. */
+/** An operation of a client or an operator on a named queue. Each {@link QueueKind} states who may perform it. */
 public enum QueueOperation {
     /** Create the queue, or declare it again. */
     DECLARE("declaring"),

@@ -45,7 +45,7 @@ public final class CompactionHandler implements CompactionListener {
     private static final int MOVE_BYTES = 2 * Long.BYTES;
     private static final int QUEUES_PER_TASK = 256;
 
-    /** What one loop has found in a search. The first loop reads it once all loops are done. */
+    /** One loop's result of a search. The first loop reads it once all loops are done. */
     private record LoopResult(LongHashSet holders, LongHashSet unreadable) {}
 
     private final LoopContext[] contexts;

@@ -67,7 +67,7 @@ public final class CatalogJson {
                     .filter(each -> each.getValue().path("partitioned").asBoolean(false))
                     .map(Map.Entry::getKey).toList();
         } catch (JacksonException e) {
-            return List.of(); // whoever decodes the content reports its corruption
+            return List.of(); // the decoder of the content reports its corruption
         }
     }
 

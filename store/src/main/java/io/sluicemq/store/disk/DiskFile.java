@@ -8,7 +8,7 @@ import java.util.concurrent.CompletableFuture;
 /** An open file of a {@link Disk}. Threads may access disjoint ranges concurrently. */
 public interface DiskFile extends Closeable {
 
-    /** What an unreadable sector reads as. It is not zero, which would look like space that was never written. */
+    /** The fill of an unreadable sector. It is not zero, which would look like space that was never written. */
     byte UNREADABLE_BYTE = (byte) 0xFF;
 
     String name();

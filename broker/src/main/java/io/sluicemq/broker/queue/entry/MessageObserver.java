@@ -8,7 +8,7 @@ import java.util.function.BiConsumer;
 import org.jspecify.annotations.Nullable;
 
 /**
- * What a feature does when a message arrives in one queue, is delivered from it or leaves it. The queue calls its
+ * Notifies a feature when a message arrives in one queue, is delivered from it or leaves it. The queue calls its
  * observers on its loop and in the middle of its own work, so an observer changes the queue only in a later task.
  * {@code PublishObserver} is its counterpart for the time before a message reaches its queues.
  */
