@@ -29,6 +29,7 @@ import io.sluicemq.protocol.stomp.StompOptions;
 import io.sluicemq.protocol.stomp.StompProvider;
 import io.sluicemq.selector.InvalidSelectorException;
 import io.sluicemq.selector.SelectorCompiler;
+import io.sluicemq.store.Journal;
 import io.sluicemq.store.sim.BackgroundJournal;
 import io.sluicemq.testkit.FakeTransportConnection;
 import io.sluicemq.testkit.ManualLoopGroup;
@@ -39,6 +40,7 @@ import java.util.Arrays;
 import java.util.List;
 import java.util.Set;
 import java.util.function.Function;
+import java.util.stream.IntStream;
 
 /**
  * A broker on manual event loops, without threads, sockets or a data directory, so that every run is reproducible. It
@@ -59,17 +61,26 @@ public final class DeterministicBroker implements BrokerUnderTest {
             new OpenWireProvider(), new StompProvider(new StompOptions(false, false)),
             new MqttProvider(MqttOptions.DEFAULT));
 
-    private final ManualLoopGroup loops = new ManualLoopGroup(2);
+    private final ManualLoopGroup loops;
+    private final Journal journal;
     private final List<Client> clients = new ArrayList<>();
     private final BrokerEngine broker;
     private int names;
 
     public DeterministicBroker() {
+        this(2);
+    }
+
+    /** The connections take the loops in turn, beginning with the first. */
+    public DeterministicBroker(int loopCount) {
+        loops = new ManualLoopGroup(loopCount);
+        RecoveredBrokerState state = BackgroundJournal.open(loops, RecoveredBrokerState::open);
+        journal = state.journal();
         broker = new BrokerEngine(
                 new BrokerConfig(List.of("/"), 16 << 20, () -> "name" + names++)
                         .withFilters(DeterministicBroker::selector)
                         .withFormats(providers.stream().map(ProtocolProvider::format).toList()),
-                List.of(loops.get(0), loops.get(1)), BackgroundJournal.open(loops, RecoveredBrokerState::open));
+                IntStream.range(0, loopCount).<Loop>mapToObj(loops::get).toList(), state);
     }
 
     private static MessageFilter selector(String text) {
@@ -101,6 +112,15 @@ public final class DeterministicBroker implements BrokerUnderTest {
 
     private ProtocolContext context() {
         return new ProtocolContext(broker, new AcceptAll(), SETTINGS);
+    }
+
+    public ManualLoopGroup loops() {
+        return loops;
+    }
+
+    /** Returns the position after the journal's last record. */
+    public long journalEnd() {
+        return journal.end();
     }
 
     /** Advances the simulated clock, and runs all tasks that are due. */

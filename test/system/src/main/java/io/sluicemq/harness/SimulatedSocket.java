@@ -70,6 +70,15 @@ final class SimulatedSocket extends Socket {
             public int read(byte[] bytes, int offset, int length) throws IOException {
                 return awaitOutput().read(bytes, offset, length);
             }
+
+            @Override
+            public int available() {
+                if (received.available() == 0 && client != null) {
+                    broker.advanceMillis(0);
+                    received = new ByteArrayInputStream(client.takeOutput());
+                }
+                return received.available();
+            }
         };
     }
 

@@ -32,7 +32,10 @@ public final class ManualLoop implements Loop {
         this.loops = loops;
         this.index = index;
         this.iteration = new DeferredLoopWork(this, () -> endRequested = true, loops.failures()::runGuarded,
-                DeferredLoopWork.BatchSender.QUEUED);
+                (target, batch, size) -> {
+                    loops.countHops(size - 1); // execute counts the batch as one
+                    target.execute(batch);
+                });
     }
 
     public static ManualLoop single() {
@@ -51,6 +54,9 @@ public final class ManualLoop implements Loop {
 
     @Override
     public void execute(Runnable task) {
+        if (!isCurrent()) {
+            loops.countHops(1);
+        }
         executeCalls++;
         tasks.add(task);
     }

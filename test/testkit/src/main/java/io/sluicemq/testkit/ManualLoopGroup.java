@@ -4,6 +4,7 @@ import io.sluicemq.base.TaskFailureHandler;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.function.BooleanSupplier;
+import java.util.function.LongSupplier;
 import java.util.random.RandomGenerator;
 
 /**
@@ -25,6 +26,9 @@ public final class ManualLoopGroup {
     private ManualLoop current;
     private long expectedFailures;
     private BooleanSupplier idleWork = () -> false;
+    private LongSupplier meter = () -> 0;
+    private long metered;
+    private long hops;
 
     public ManualLoopGroup(int count) {
         for (int i = 0; i < count; i++) {
@@ -113,6 +117,24 @@ public final class ManualLoopGroup {
         expectedFailures += count;
     }
 
+    /** Returns the number of tasks that the loops have received from other loops and threads. */
+    public long hops() {
+        return hops;
+    }
+
+    /** Sets a counter, such as the thread's allocated bytes, whose increase during iterations is {@link #metered}. */
+    public void meter(LongSupplier counter) {
+        meter = counter;
+    }
+
+    public long metered() {
+        return metered;
+    }
+
+    void countHops(int count) {
+        hops += count;
+    }
+
     ManualLoop current() {
         return current;
     }
@@ -124,9 +146,11 @@ public final class ManualLoopGroup {
                     + loop.index() + " inside it. Use send, then drive the loops from the test");
         }
         current = loop;
+        long before = meter.getAsLong();
         try {
             work.run();
         } finally {
+            metered += meter.getAsLong() - before;
             current = null;
         }
         if (failures.count() > expectedFailures) {
