@@ -84,12 +84,15 @@ public sealed interface BrokerError {
     /** A holder has used its share of a resource. The request is valid, and may succeed later. */
     record Overloaded(Resource resource, Holder holder) implements BrokerError {
 
-        /** Names the user rather than its connection if the user as a whole is at its limit. */
+        /** Names the application or the user rather than a connection if it is at its limit as a whole. */
         public static Overloaded of(Share share) {
-            Holder parent = share.holder().parent();
-            boolean wholeUser = parent != null && parent.kind() == Holder.Kind.USER
-                    && share.ledger().share(parent).headroom() <= 0;
-            return new Overloaded(share.ledger().resource(), parent != null && wholeUser ? parent : share.holder());
+            Holder named = share.holder();
+            for (Holder each = named.parent(); each != null && each.parent() != null; each = each.parent()) {
+                if (share.ledger().share(each).headroom() <= 0) {
+                    named = each;
+                }
+            }
+            return new Overloaded(share.ledger().resource(), named);
         }
 
         public String reason() {

@@ -592,7 +592,7 @@ final class NettyConnection extends ChannelInboundHandlerAdapter implements Tran
 
     private void requestFlushTurn() {
         awaitsFlushTurn = true;
-        unflushed.flushInTurn(account.holder(), flushTurn);
+        unflushed.flushInTurn(account.holder().enclosing(Holder.Kind.USER), flushTurn);
     }
 
     private void onFlushTurn() {
@@ -666,8 +666,8 @@ final class NettyConnection extends ChannelInboundHandlerAdapter implements Tran
     // ---- the login
 
     @Override
-    public @Nullable String chargeTo(String virtualHost, String user) {
-        return account.chargeTo(Holder.virtualHost(virtualHost).user(user));
+    public @Nullable String chargeTo(String virtualHost, String user, String application) {
+        return account.chargeTo(Holder.virtualHost(virtualHost).user(user).application(application));
     }
 
     @Override

@@ -139,15 +139,16 @@ final class SocketAccount {
 
     // ---- the login
 
-    /** Returns null, or the reason why the user cannot have this connection. */
+    /** Returns null, or the reason why the application cannot have this connection. */
     @Nullable
-    String chargeTo(Holder user) {
-        Share next = budget.descriptors.share(user);
+    String chargeTo(Holder application) {
+        Share next = budget.descriptors.share(application);
         if (closed || next.equals(descriptor)) {
             return null;
         }
         if (!next.tryAcquire(1)) {
-            String reason = user + " has used its share of file descriptors with " + next.used() + " connections";
+            String reason =
+                    application + " has used its share of file descriptors with " + next.used() + " connections";
             budget.log(LogEvent.DESCRIPTOR_LIMIT, connection().name(), "Connection refused: " + reason);
             return reason + "; try again later";
         }
@@ -155,7 +156,7 @@ final class SocketAccount {
             descriptor.release(1);
         }
         descriptor = next;
-        moveMemory(user);
+        moveMemory(application);
         return null;
     }
 

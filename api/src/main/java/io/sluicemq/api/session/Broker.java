@@ -4,6 +4,7 @@ import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.Callback;
 import io.sluicemq.api.auth.UserPrincipal;
 import io.sluicemq.base.Loop;
+import io.sluicemq.base.resource.ApplicationName;
 
 /** The entry point through which protocols use the broker. May be called from any event loop. */
 public interface Broker {
@@ -48,10 +49,18 @@ public interface Broker {
      * @param product the product name reported by the client; may be empty
      * @param identity the client ID (container ID) within the virtual host; may be empty
      * @param sole whether the client requires exclusive use of that ID
+     * @param application the {@link ApplicationName} to which the session's resources are charged
      */
     record SessionSpec(
             String virtualHost, UserPrincipal user, String name, String protocol, String product, String identity,
-            boolean sole, SessionListener listener) {
+            boolean sole, SessionListener listener, String application) {
+
+        /** Describes a session whose client ID, or else whose connection, names its application. */
+        public SessionSpec(String virtualHost, UserPrincipal user, String name, String protocol, String product,
+                String identity, boolean sole, SessionListener listener) {
+            this(virtualHost, user, name, protocol, product, identity, sole, listener,
+                    ApplicationName.ofConnection(name, identity));
+        }
 
         /** Describes a session without a client ID. */
         public SessionSpec(

@@ -32,8 +32,8 @@ public interface LayeredConnection extends TransportConnection {
     }
 
     @Override
-    default @Nullable String chargeTo(String virtualHost, String user) {
-        return socket().chargeTo(virtualHost, user);
+    default @Nullable String chargeTo(String virtualHost, String user, String application) {
+        return socket().chargeTo(virtualHost, user, application);
     }
 
     @Override

@@ -57,11 +57,11 @@ public interface TransportConnection {
     void resumeReading();
 
     /**
-     * Charges the socket's file descriptor and buffers to a user instead of its source address or its previous user.
+     * Charges the socket's file descriptor and buffers to an application instead of its previous holder.
      *
-     * @return null, or the reason why the user cannot have another connection now
+     * @return null, or the reason why the application cannot have another connection now
      */
-    default @Nullable String chargeTo(String virtualHost, String user) {
+    default @Nullable String chargeTo(String virtualHost, String user, String application) {
         return null;
     }
 

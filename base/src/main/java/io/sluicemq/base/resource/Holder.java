@@ -7,14 +7,15 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * The party to which a resource is charged. Usage also counts for all parents, so
- * {@code virtualHost("/").user("ann").address("orders")} charges the address, the user and the virtual host.
+ * {@code virtualHost("/").user("ann").application("shop").address("orders")} charges all four.
  *
- * <p>A client can create any number of addresses and connections, so they belong below a user or a source address.
+ * <p>A client can create any number of applications, addresses and connections, so they belong below a user or a
+ * source address.
  */
 public record Holder(@Nullable Holder parent, Kind kind, String name) {
 
     public enum Kind {
-        VIRTUAL_HOST, SOURCE_ADDRESS, USER, ADDRESS, CONNECTION;
+        VIRTUAL_HOST, SOURCE_ADDRESS, USER, APPLICATION, ADDRESS, CONNECTION;
 
         /** Returns a noun, such as {@code virtual host}. */
         public String label() {
@@ -51,6 +52,11 @@ public record Holder(@Nullable Holder parent, Kind kind, String name) {
         return new Holder(this, Kind.USER, user);
     }
 
+    /** @param application an {@link ApplicationName}; empty if it is unknown */
+    public Holder application(String application) {
+        return new Holder(this, Kind.APPLICATION, application);
+    }
+
     /** Returns the holder for a queue or topic. */
     public Holder address(String address) {
         return new Holder(this, Kind.ADDRESS, address);
@@ -58,6 +64,16 @@ public record Holder(@Nullable Holder parent, Kind kind, String name) {
 
     public Holder connection(String connection) {
         return new Holder(this, Kind.CONNECTION, connection);
+    }
+
+    /** Returns this holder or its parent of that kind. Without one, it returns this holder. */
+    public Holder enclosing(Kind wanted) {
+        for (Holder each = this; each != null; each = each.parent) {
+            if (each.kind == wanted) {
+                return each;
+            }
+        }
+        return this;
     }
 
     /** Returns the name of this holder or of its parent of that kind, or null if there is none. */
@@ -72,13 +88,16 @@ public record Holder(@Nullable Holder parent, Kind kind, String name) {
     @Override
     public String toString() {
         String own = kind == Kind.USER && name.isEmpty() ? "the broker" : kind.label() + " '" + name + "'";
+        if (kind == Kind.APPLICATION && name.isEmpty()) {
+            own = "an unknown application";
+        }
         if (parent == null) {
             return own;
         }
         return own + switch (parent.kind) {
             case VIRTUAL_HOST -> " in ";
             case SOURCE_ADDRESS -> " at ";
-            case USER, ADDRESS, CONNECTION -> " of ";
+            case USER, APPLICATION, ADDRESS, CONNECTION -> " of ";
         } + parent;
     }
 }

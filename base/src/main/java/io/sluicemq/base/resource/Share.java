@@ -9,6 +9,10 @@ public record Share(ResourceLedger ledger, Holder holder) {
         return new Share(ledger, holder.user(user));
     }
 
+    public Share application(String application) {
+        return new Share(ledger, holder.application(application));
+    }
+
     public Share address(String address) {
         return new Share(ledger, holder.address(address));
     }
@@ -20,6 +24,11 @@ public record Share(ResourceLedger ledger, Holder holder) {
     /** Returns the share of the holder's parent, which must exist. */
     public Share parent() {
         return new Share(ledger, Objects.requireNonNull(holder.parent()));
+    }
+
+    /** Returns the share of the {@linkplain Holder#enclosing enclosing} holder of that kind. */
+    public Share enclosing(Holder.Kind kind) {
+        return new Share(ledger, holder.enclosing(kind));
     }
 
     /** Returns the usage of the holder, including the holders below it. */

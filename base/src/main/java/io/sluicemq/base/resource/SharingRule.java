@@ -8,19 +8,26 @@ import org.jspecify.annotations.Nullable;
  * 1998), applied at each level of a {@link Holder}.
  *
  * <p>A holder may use what its siblings have left of their parent's limit, except for a reserve: an eighth for a user or
- * a source address, and otherwise a sixteenth. A lone virtual host therefore reaches 93% of the capacity, its lone user
- * 82%, and that user's lone address 76%. Limits fall as the others grow, so the largest holders stop first.
+ * a source address, 1/32 for an application, and otherwise a sixteenth. A lone virtual host therefore reaches 93% of the
+ * capacity, its lone user 82%, that user's lone application 79%, and its lone address 74%. Limits fall as the others
+ * grow, so the largest holders stop first.
  *
  * <p>A small holder, which has less than 1/32 of the capacity that the others have left, may also grow while its parent
  * is at its limit. It stops at the parent's ceiling, which is the limit that results if the virtual host leaves only
- * 1/64. Any number of small addresses of one user therefore reach 86% together.
+ * 1/64, and an application a sixteenth. Any number of small addresses of one application therefore reach 80% together,
+ * and those of one user 86%.
+ *
+ * <p>An application is small below an eighth, and stops halfway between its user's limit and ceiling. A client that
+ * invents a name for each connection therefore leaves the other half to the addresses and connections of the other applications.
  */
 public final class SharingRule {
 
     private static final int USER_RESERVE_DIVISOR = 8;
+    private static final int APPLICATION_RESERVE_DIVISOR = 32;
     private static final int RESERVE_DIVISOR = 16;
     private static final int CEILING_RESERVE_DIVISOR = 64;
     private static final int SMALL_HOLDER_DIVISOR = 32;
+    private static final int SMALL_APPLICATION_DIVISOR = 8;
 
     /** How much a holder can grow until its limit and until its ceiling. Negative if it exceeds them. */
     private record Headroom(long toLimit, long toCeiling) {}
@@ -44,14 +51,19 @@ public final class SharingRule {
         }
         Headroom parent = headroomOf(holder.parent(), free, usage);
         long used = usage.applyAsLong(holder);
+        boolean application = holder.kind() == Holder.Kind.APPLICATION;
         int divisor = switch (holder.kind()) {
             case USER, SOURCE_ADDRESS -> USER_RESERVE_DIVISOR;
-            case VIRTUAL_HOST, ADDRESS, CONNECTION -> RESERVE_DIVISOR;
+            case VIRTUAL_HOST, APPLICATION, ADDRESS, CONNECTION -> RESERVE_DIVISOR;
         };
         long ceiling = withoutReserve(used + parent.toCeiling,
                 holder.parent() == null ? CEILING_RESERVE_DIVISOR : divisor);
-        long small = Math.min(Math.ceilDiv(used + free, SMALL_HOLDER_DIVISOR), ceiling);
-        long limit = Math.max(withoutReserve(used + parent.toLimit, divisor), small);
+        long small = application
+                ? Math.min(Math.ceilDiv(used + free, SMALL_APPLICATION_DIVISOR),
+                        withoutReserve(used + parent.toLimit + (parent.toCeiling - parent.toLimit) / 2, divisor))
+                : Math.min(Math.ceilDiv(used + free, SMALL_HOLDER_DIVISOR), ceiling);
+        long limit = Math.max(small,
+                withoutReserve(used + parent.toLimit, application ? APPLICATION_RESERVE_DIVISOR : divisor));
         return new Headroom(limit - used, ceiling - used);
     }
 

@@ -10,6 +10,8 @@ import java.util.Map;
 import java.util.Random;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 
 class ResourceLedgerTest {
 
@@ -59,6 +61,46 @@ class ResourceLedgerTest {
         assertThat(host.headroom()).isNegative();
         assertThat(host.user("small").limit()).isGreaterThan(100);
         assertThat(otherHost.limit()).isGreaterThan(3_000);
+    }
+
+    @Test
+    void shouldKeepReserveBesideAnApplicationWithManyHolders() {
+        int count = 0;
+        while (ann.application("leaker").connection("c" + count).tryAcquire(10)) {
+            count++;
+        }
+
+        assertThat(ann.used()).isBetween(80_000L, 81_000L);
+        assertThat(ann.application("shop").limit()).isGreaterThan(2_000);
+        assertThat(ann.application("shop").address("replies").limit()).isGreaterThan(2_000);
+    }
+
+    @Test
+    void shouldKeepReserveBesideAnApplicationThatChangesItsName() {
+        int count = 0;
+        while (ann.application("a" + count).tryAcquire(10)) {
+            count++;
+        }
+
+        assertThat(ann.used()).isBetween(84_000L, 85_000L);
+        assertThat(ann.application("shop").connection("c").limit()).isGreaterThan(400);
+    }
+
+    @ParameterizedTest
+    @CsvSource(delimiter = '|', textBlock = """
+            10.0.0.7:1 -> 10.0.0.1:5672                                |                   | 10.0.0.7
+            [2001:db8::7]:1 -> [2001:db8::1]:5672                      |                   | 2001:0db8:0000:0000::/64
+            10.0.0.7:1 -> 10.0.0.1:5672 order service                  |                   | order service
+            10.0.0.7:1 -> 10.0.0.1:5672 order service                  | billing           | billing
+            10.0.0.7:1 -> 10.0.0.1:5672 rabbitConnectionFactory#1a2b:7 |                   | rabbitConnectionFactory#* at 10.0.0.7
+            10.0.0.7:1 -> 10.0.0.1:5672                                | ID:shop-4711-17:1 | ID:shop-* at 10.0.0.7
+            10.0.0.7:1 -> 10.0.0.1:5672                                | paho1706          | paho* at 10.0.0.7
+            10.0.0.7:1 -> 10.0.0.1:5672                                | abcdefab-12ab     | 10.0.0.7
+            10.0.0.7:1 -> 10.0.0.1:5672                                | abc12345-12ab     | 10.0.0.7
+            10.0.0.7:1 -> 10.0.0.1:5672                                | xKq7zP            | 10.0.0.7
+            """)
+    void shouldNameAnApplicationWithoutTheGeneratedParts(String connection, String clientId, String expected) {
+        assertThat(ApplicationName.ofConnection(connection, clientId == null ? "" : clientId)).isEqualTo(expected);
     }
 
     @Test

@@ -80,7 +80,7 @@ public final class AddressWriter {
             response.failed(storage.loop(), TopologyErrors.clash(Kind.ADDRESS, name, host.name(), clash));
         } else if (host.topology().chargeReserve(session, () -> recordOf(name, types).encode(), response)
                 && (!before.isEmpty()
-                        || host.topology().charge(session, definition(name), bytesOf(name), name, response))) {
+                        || host.topology().charge(session, definition(name), bytesOf(name), false, name, response))) {
             publish(name, types);
             storage.whenDurable(() -> response.done(storage.loop(), null));
         }

@@ -42,6 +42,11 @@ public record BrokerQueueOwner(VirtualHost host, String origin) implements Queue
     }
 
     @Override
+    public Holder application() {
+        return holder();
+    }
+
+    @Override
     public Holder holder() {
         return host.holder().user(USER);
     }

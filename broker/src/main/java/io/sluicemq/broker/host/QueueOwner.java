@@ -14,6 +14,9 @@ public interface QueueOwner extends ConnectionIdentity {
     @Override
     Holder holder();
 
+    /** Returns the holder below which its queues and definitions are charged. May be called on any loop. */
+    Holder application();
+
     /** The session's loop, which hosts its owned queues and on which the methods below are called. */
     LoopContext context();
 

@@ -52,8 +52,10 @@ final class TopologyBudget {
     }
 
     /** @param user null if it was not recorded */
-    Share shareOfUser(@Nullable String user) {
-        return memory.user(user == null ? "" : user);
+    Holder recoveredHolder(@Nullable String user) {
+        return user == null || user.equals(BrokerQueueOwner.USER)
+                ? memory.holder().user(user == null ? "" : user)
+                : memory.holder().user(user).application("");
     }
 
     /** Charges a new definition regardless of the limit. */
@@ -64,7 +66,7 @@ final class TopologyBudget {
 
     /** Charges a recovered definition. May be called on the start-up thread. */
     void restore(Object definition, @Nullable String user, long bytes) {
-        charge(definition, shareOfUser(user).holder(), bytes);
+        charge(definition, recoveredHolder(user), bytes);
     }
 
     /** Does nothing for a predeclared exchange, which is not charged. */

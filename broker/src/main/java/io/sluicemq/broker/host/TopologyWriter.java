@@ -89,34 +89,50 @@ public final class TopologyWriter {
     }
 
     /** Charges a new definition to topology memory, or fails the response and returns false. */
-    boolean charge(QueueOwner session, Object definition, long bytes, String name, CrossLoopCallback<?> response) {
-        boolean fits = checkCapacity(session, bytes, name, response);
+    boolean charge(QueueOwner session, Object definition, long bytes, boolean owned, String name,
+            CrossLoopCallback<?> response) {
+        boolean fits = checkCapacity(session, bytes, owned, name, response);
         if (fits) {
-            budget.charge(definition, session.holder(), bytes);
+            budget.charge(definition, holderOf(session), bytes);
         }
         return fits;
     }
 
-    /** Returns whether a new definition fits into topology memory, and otherwise fails the response. */
-    public boolean checkCapacity(QueueOwner session, long bytes, String name, CrossLoopCallback<?> response) {
+    /**
+     * Returns whether a new definition fits into topology memory, and otherwise fails the response.
+     *
+     * @param owned whether it ends with its connection. Any other stops at the limit of its application, which leaves
+     *     the capacity up to the ceiling for those that do, such as reply queues.
+     */
+    public boolean checkCapacity(QueueOwner session, long bytes, boolean owned, String name,
+            CrossLoopCallback<?> response) {
         if (host.isDeleted()) {
             response.failed(home.loop(), host.notFound());
             return false;
         }
-        Share share = budget.shareOf(session.holder());
+        Share share = budget.shareOf(holderOf(session));
         if (share.fits(bytes)) {
-            return true;
+            share = budget.shareOf(session.application());
+            if (owned || share.fits(bytes)) {
+                return true;
+            }
         }
         response.failed(home.loop(),
                 home.metrics().overloaded(share, "definition of " + bytes + " bytes for '" + name + "' by " + session));
         return false;
     }
 
+    private static Holder holderOf(QueueOwner session) {
+        return session.holder().kind() == Holder.Kind.CONNECTION
+                ? session.application().connection(session.holder().name())
+                : session.holder();
+    }
+
     /** Charges the record of a durable addition to the journal's reserve, or fails the response and returns false. */
     public boolean chargeReserve(QueueOwner session, Supplier<byte[]> record, CrossLoopCallback<?> response) {
-        Holder user = host.holder().user(session.principal().id());
         return session instanceof BrokerQueueOwner
-                || !refuse(home.storage().reserve().tryAcquire(user, () -> record.get().length), response);
+                || !refuse(home.storage().reserve().tryAcquire(session.application(), () -> record.get().length),
+                        response);
     }
 
     /** Fails the response if there is a refusal, and returns whether it did. */
@@ -170,7 +186,8 @@ public final class TopologyWriter {
                 return;
             }
             long bytes = HeapSizeEstimator.ofExchange(declared);
-            if (!charge(session, new Named(Kind.EXCHANGE, spec.name()), bytes, spec.name(), response)) {
+            if (!charge(session, new Named(Kind.EXCHANGE, spec.name()), bytes, ownership.connection() != null,
+                    spec.name(), response)) {
                 return;
             }
             home.counters().increment(Counter.EXCHANGES);
@@ -216,8 +233,11 @@ public final class TopologyWriter {
         TopologyRecord record =
                 isDurable(published.get(), binding) ? Bound.of(host.name(), effective, session.principal().id()) : null;
         if (outcome instanceof RoutingTableUpdateResult.Applied<QueueProxy> applied) {
+            boolean owned = !spec.toExchange() && published.get().queue(spec.destination()) instanceof QueueProxy queue
+                    && queue.queue().owner() != null;
             if ((record == null || chargeReserve(session, record::encode, response))
-                    && charge(session, binding, TopologyBudget.bytesOf(binding, published.get()), spec.destination(),
+                    && charge(session, binding, TopologyBudget.bytesOf(binding, published.get()), owned,
+                            spec.destination(),
                             response)) {
                 home.counters().increment(Counter.BINDINGS);
                 publish(applied, record);
@@ -475,12 +495,13 @@ public final class TopologyWriter {
                 + (bound == null
                         ? 0
                         : TopologyBudget.bytesOf(BindingFactory.of(bound.binding(spec.name())), published.get()));
-        if (!checkCapacity(session, bytes, spec.name(), response)) {
+        if (!checkCapacity(session, bytes, owned, spec.name(), response)) {
             releaseQuotas(spec, user.id());
             return;
         }
         LoopContext context = owned ? session.context() : nextContext();
-        Queue queue = newQueue(context, spec, options, host.newQueueId(), durable, owned ? session : null, user.id());
+        Queue queue = newQueue(context, spec, options, host.newQueueId(), durable, owned ? session : null,
+                session.application());
         QueueProxy proxy = new QueueProxy(queue, context, user.id(), ownership);
         TopologyRecord record = null;
         if (durable) {
@@ -497,7 +518,7 @@ public final class TopologyWriter {
                 return;
             }
         }
-        budget.charge(new Named(Kind.QUEUE, spec.name()), session.holder(), TopologyBudget.bytesOf(spec, options));
+        budget.charge(new Named(Kind.QUEUE, spec.name()), holderOf(session), TopologyBudget.bytesOf(spec, options));
         publish(requireApplied(published.get().addQueue(spec.name(), proxy), queue), null);
         home.counters().add(Counter.QUEUES, counted ? 1 : 0);
         proxy.run(home.loop(), proxy::open);
@@ -508,7 +529,7 @@ public final class TopologyWriter {
         }
         if (bound != null) {
             Binding initial = BindingFactory.of(bound.binding(spec.name()));
-            budget.charge(initial, session.holder(), TopologyBudget.bytesOf(initial, published.get()));
+            budget.charge(initial, holderOf(session), TopologyBudget.bytesOf(initial, published.get()));
             publishBinding(requireApplied(published.get().bind(initial), initial), initial);
         }
         if (host.ruleApplier().bindingOf(spec.name()) instanceof Binding binding) {
@@ -557,8 +578,8 @@ public final class TopologyWriter {
     }
 
     private Queue newQueue(LoopContext context, QueueSpec spec, QueueOptions options, long id, boolean durable,
-            @Nullable QueueOwner owner, @Nullable String user) {
-        Holder holder = host.holder().user(user == null ? "" : user).address(spec.name());
+            @Nullable QueueOwner owner, Holder application) {
+        Holder holder = application.address(spec.name());
         Queue queue = new Queue(
                 new QueueDefinition(spec, options, id, durable, owner, host.newAccount(spec, context.loop()), holder),
                 host.queueHost(context.loop().index()));
@@ -577,7 +598,8 @@ public final class TopologyWriter {
         RouteFilter filter = host.extensions().stream().map(extension -> extension.filterOf(each.spec()))
                 .filter(Objects::nonNull).findFirst().orElse(null);
         QueueOptions options = each.optionsWith(host.filters(), filter);
-        Queue queue = newQueue(context, each.spec(), options, each.id(), true, null, each.declaredBy());
+        Queue queue = newQueue(context, each.spec(), options, each.id(), true, null,
+                budget.recoveredHolder(each.declaredBy()));
         return new QueueProxy(queue, context, each.declaredBy(), each.ownership());
     }
 

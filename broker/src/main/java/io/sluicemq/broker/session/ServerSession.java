@@ -26,6 +26,7 @@ import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.base.LoopTimeScheduler;
 import io.sluicemq.base.Quota;
+import io.sluicemq.base.resource.ApplicationName;
 import io.sluicemq.base.resource.Holder;
 import io.sluicemq.base.resource.Resource;
 import io.sluicemq.base.resource.Share;
@@ -85,6 +86,8 @@ public final class ServerSession implements BrokerSession, QueueOwner, UnsentMes
     private final OutputStallDetector stallDetector;
     private final SessionAddressOperations addresses;
     private String clientId;
+    /** A client ID that is set after the login changes it. What has been charged by then stays where it is. */
+    private Holder application;
     private boolean closed;
     private int openChannels;
 
@@ -105,6 +108,7 @@ public final class ServerSession implements BrokerSession, QueueOwner, UnsentMes
         this.context = registry.context();
         this.registry = registry;
         this.budget = budget;
+        this.application = budget.holder().enclosing(Holder.Kind.APPLICATION);
         this.loopTime = context.tasks().time().open(host.holder().user(spec.user().name()));
         this.admin = spec.listener() instanceof AdminListener;
         this.protocol = context.metrics().protocol(spec.protocol());
@@ -122,6 +126,11 @@ public final class ServerSession implements BrokerSession, QueueOwner, UnsentMes
     @Override
     public Holder holder() {
         return budget.holder();
+    }
+
+    @Override
+    public Holder application() {
+        return application;
     }
 
     /** Returns this connection's share of a part of the heap. */
@@ -195,7 +204,7 @@ public final class ServerSession implements BrokerSession, QueueOwner, UnsentMes
 
     @Override
     public XaSession openXa() {
-        return new ServerXaSession(host.xa(), producers, context, spec.user().id(), budget);
+        return new ServerXaSession(host.xa(), producers, context, application, budget);
     }
 
     @Override
@@ -257,7 +266,7 @@ public final class ServerSession implements BrokerSession, QueueOwner, UnsentMes
 
     @Override
     public ConversionStore conversions() {
-        return context.storage().bodies().conversions(host.share(Resource.CONVERSION_MEMORY).user(spec.user().id()));
+        return context.storage().bodies().conversions(share(Resource.CONVERSION_MEMORY).parent());
     }
 
     public Authorizer authorizer() {
@@ -403,6 +412,8 @@ public final class ServerSession implements BrokerSession, QueueOwner, UnsentMes
             return;
         }
         clientId = id;
+        application =
+                application.enclosing(Holder.Kind.USER).application(ApplicationName.ofConnection(spec.name(), id));
         host.acquireClientId(context.loop(), id, true, crossLoop(Callback.of(callback::onSuccess, error -> {
             clientId = "";
             callback.onFailure(error);

@@ -15,7 +15,8 @@ import org.jspecify.annotations.Nullable;
 /**
  * Charges a session's state to connection memory, and its routing to the loop's matching work.
  *
- * <p>The connection is the holder, so one that leaks consumers is refused before the other connections of its user.
+ * <p>The connection is the holder, so one that leaks consumers is refused before the other connections of its
+ * application.
  */
 @LoopOwned
 final class SessionBudget implements ConnectionMemory {
@@ -28,14 +29,10 @@ final class SessionBudget implements ConnectionMemory {
     private static final int CACHE_DIVISOR = 4;
     /** The misses after a refusal that do not take the ledger's lock. */
     private static final int CACHE_BACKOFF_MISSES = 1024;
-    /** The part of the free memory that a user at its limit may use from one source address. */
-    private static final int SOURCE_ALLOWANCE_DIVISOR = 8;
 
     private final SessionRegistry registry;
     private final SessionSpec spec;
-    private final Holder holder;
-    /** The share of the connection, or of its source address if it was opened at the limit of its user. */
-    private Share memory;
+    private final Share memory;
     private long usedBytes;
     private long cacheBytes;
     private int cacheBackoff;
@@ -47,12 +44,11 @@ final class SessionBudget implements ConnectionMemory {
     SessionBudget(SessionRegistry registry, SessionSpec spec, Share hostMemory) {
         this.registry = registry;
         this.spec = spec;
-        this.memory = hostMemory.user(spec.user().id()).connection(spec.name());
-        this.holder = memory.holder();
+        this.memory = hostMemory.user(spec.user().id()).application(spec.application()).connection(spec.name());
     }
 
     Holder holder() {
-        return holder;
+        return memory.holder();
     }
 
     /** Returns the share for state on another loop, which must release its own charges. */
@@ -67,32 +63,15 @@ final class SessionBudget implements ConnectionMemory {
 
     /**
      * Charges the connection itself; returns the error, or null. An operator's action is never refused. New connections
-     * stop at the user's limit, which leaves the capacity up to its ceiling for the consumers of those that exist.
-     * Each source address then has a small allowance, so that the user can still log in to consume or delete.
+     * stop at the application's limit, which leaves the capacity up to its ceiling for the consumers of those that exist.
      */
     @Nullable
     BrokerError open() {
         if (spec.listener() instanceof ServerSession.AdminListener) {
             return null;
         }
-        Share user = memory.parent();
-        long neededBytes = 2 * CONNECTION_BYTES; // a connection is of no use without channels
-        if (!user.fits(neededBytes)) {
-            String source = spec.name().replaceFirst(":\\d+ -> .*", "");
-            memory = user.ledger().share(new Holder(user.holder(), Holder.Kind.SOURCE_ADDRESS, source));
-            if (!fitsSourceAllowance(neededBytes)) {
-                return refuse(user);
-            }
-        }
-        return reserve(CONNECTION_BYTES);
-    }
-
-    /** All source addresses together exceed the limit of their user by less than what remains free. */
-    private boolean fitsSourceAllowance(long bytes) {
-        long free = memory.ledger().capacity() - memory.ledger().used();
-        return memory.holder().kind() == Holder.Kind.SOURCE_ADDRESS
-                && memory.used() + bytes <= free / SOURCE_ALLOWANCE_DIVISOR
-                && bytes - memory.parent().headroom() < free;
+        // A connection is of no use without channels.
+        return memory.parent().fits(2 * CONNECTION_BYTES) ? reserve(CONNECTION_BYTES) : refuse(memory.parent());
     }
 
     /** Charges the client's properties, which the size of a handshake frame bounds. */
@@ -104,10 +83,6 @@ final class SessionBudget implements ConnectionMemory {
     public @Nullable BrokerError reserve(long bytes) {
         if (closed || memory.tryAcquire(bytes)) {
             usedBytes += bytes;
-            return null;
-        }
-        if (fitsSourceAllowance(bytes)) {
-            adjust(bytes);
             return null;
         }
         return refuse(memory);
@@ -132,7 +107,7 @@ final class SessionBudget implements ConnectionMemory {
             return false;
         }
         if (cacheBytes + bytes > UNCHARGED_CACHE_BYTES) {
-            Share user = memory.parent();
+            Share user = memory.enclosing(Holder.Kind.USER);
             if (user.used() + bytes > user.limit() / CACHE_DIVISOR) {
                 cacheBackoff = CACHE_BACKOFF_MISSES;
                 return false;

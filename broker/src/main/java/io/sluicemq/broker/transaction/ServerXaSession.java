@@ -15,6 +15,7 @@ import io.sluicemq.api.session.XaSession;
 import io.sluicemq.api.topology.QueueKind;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
+import io.sluicemq.base.resource.Holder;
 import io.sluicemq.base.resource.Share;
 import io.sluicemq.broker.eventloop.LoopContext;
 import io.sluicemq.broker.eventloop.SlicedTask;
@@ -47,6 +48,7 @@ public final class ServerXaSession implements XaSession {
     private final XaBranchRegistry registry;
     private final LocalTransaction.Owner owner;
     private final LoopContext here;
+    private final Holder application;
     private final String user;
     private final ConnectionMemory memory;
     private final Map<XaId, XaParticipant> participants = new LinkedHashMap<>();
@@ -56,13 +58,15 @@ public final class ServerXaSession implements XaSession {
     private @Nullable XaId current;
     private boolean closed;
 
-    public ServerXaSession(XaBranchRegistry registry, LocalTransaction.Owner owner, LoopContext here, String user,
+    public ServerXaSession(XaBranchRegistry registry, LocalTransaction.Owner owner, LoopContext here,
+            Holder application,
             ConnectionMemory memory) {
         this.memory = memory;
         this.registry = registry;
         this.owner = owner;
         this.here = here;
-        this.user = user;
+        this.application = application;
+        this.user = application.enclosing(Holder.Kind.USER).name();
     }
 
     @Override
@@ -88,7 +92,7 @@ public final class ServerXaSession implements XaSession {
             }
             callback.accept(result);
         });
-        registry.execute(() -> reply.accept(registry.start(xid, user, mode, timeoutMillis, participant)));
+        registry.execute(() -> reply.accept(registry.start(xid, application, mode, timeoutMillis, participant)));
     }
 
     @Override
@@ -319,7 +323,7 @@ public final class ServerXaSession implements XaSession {
         }
 
         /**
-         * Ended work can outlive its session, so it counts against the user's limit. It stays in memory up to half of
+         * Ended work can outlive its session, so it counts against its application. It stays in memory up to half of
          * it.
          */
         void onEnded() {
@@ -327,7 +331,7 @@ public final class ServerXaSession implements XaSession {
                 return;
             }
             transaction.markActive();
-            if (!tryChargeWork(userMemory().limit() / 2)) {
+            if (!tryChargeWork(applicationMemory().limit() / 2)) {
                 transaction.uncommitted().pageOutAll();
                 // A large transaction has its own limit, and can still commit in one phase.
                 if (!tryChargeWork(0) && !TransactionBuffer.isLarge(uncommittedBytes())) {
@@ -359,9 +363,9 @@ public final class ServerXaSession implements XaSession {
             setJournalBytes(transaction.uncommitted().journalBytes());
             long bytes = uncommittedBytes() - workBytes;
             if (bytes <= 0) {
-                userMemory().acquire(bytes);
-            } else if ((headroom > 0 && bytes > userMemory().headroom() - headroom)
-                    || !userMemory().tryAcquire(bytes)) {
+                applicationMemory().acquire(bytes);
+            } else if ((headroom > 0 && bytes > applicationMemory().headroom() - headroom)
+                    || !applicationMemory().tryAcquire(bytes)) {
                 return false;
             }
             here.counters().add(Counter.XA_BYTES, bytes);
@@ -369,19 +373,19 @@ public final class ServerXaSession implements XaSession {
             return true;
         }
 
-        private Share userMemory() {
-            return registry.memory().user(user);
+        private Share applicationMemory() {
+            return registry.memoryOf(application);
         }
 
         private void abortAtLimit() {
-            BrokerError error = registry.memoryLimitReached(user);
+            BrokerError error = registry.memoryLimitReached(application);
             here.metrics().limitExceeded("XA branch " + xid + ", because " + describe(error));
             withBranch(this, branch -> branch.abort(error));
         }
 
         private void adjustMemory(long bytes) {
             if (bytes != 0) {
-                userMemory().acquire(bytes);
+                applicationMemory().acquire(bytes);
                 here.counters().add(Counter.XA_BYTES, bytes);
             }
         }

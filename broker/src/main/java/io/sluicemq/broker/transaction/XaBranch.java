@@ -14,6 +14,7 @@ import io.sluicemq.api.topology.QueueKind;
 import io.sluicemq.base.LogEvent;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.base.OneShotTimer;
+import io.sluicemq.base.resource.Holder;
 import io.sluicemq.broker.eventloop.LoopStorage;
 import io.sluicemq.broker.eventloop.SlicedTask;
 import io.sluicemq.broker.journal.XaRecord;
@@ -56,6 +57,7 @@ final class XaBranch {
     private static final long FAILURE_RETENTION_MILLIS = TimeUnit.MINUTES.toMillis(5);
 
     private final XaId xid;
+    private final Holder application;
     private final String user;
 
     private final XaBranchRegistry registry;
@@ -95,7 +97,7 @@ final class XaBranch {
     private long timeoutMillis;
     private final OneShotTimer timer;
 
-    XaBranch(XaBranchRegistry registry, long number, XaId xid, String user, long startedMillis) {
+    XaBranch(XaBranchRegistry registry, long number, XaId xid, Holder application, long startedMillis) {
         this.registry = registry;
         this.storage = registry.home().storage();
         this.memory = registry.home().memory();
@@ -103,7 +105,8 @@ final class XaBranch {
         this.timer = new OneShotTimer(storage.loop());
         this.number = number;
         this.xid = xid;
-        this.user = user;
+        this.application = application;
+        this.user = application.enclosing(Holder.Kind.USER).name();
         this.startedMillis = startedMillis;
         this.startedNanos = storage.loop().nanoTime()
                 - TimeUnit.MILLISECONDS.toNanos(Math.max(0, storage.loop().currentTimeMillis() - startedMillis));
@@ -139,7 +142,7 @@ final class XaBranch {
             return invalid(resume ? "resume" : "join");
         }
         if (!includes(participant) && !charge(PARTICIPANT_BYTES, false)) {
-            return XaParticipant.refusal(registry.memoryLimitReached(user));
+            return XaParticipant.refusal(registry.memoryLimitReached(application));
         }
         // Some transaction managers resume with the flag for joining.
         if (resume || (suspended > 0 && participants.getOrDefault(participant, 1) == 0)) {
@@ -254,7 +257,7 @@ final class XaBranch {
         } else {
             busy = true;
             Completion all = Completion.of(storage.loop(), _ -> onHeld(onePhase, reply));
-            if (registry.chargeReserve(user) instanceof BrokerError error) {
+            if (registry.chargeReserve(application) instanceof BrokerError error) {
                 abort(error);
             } else {
                 participants.keySet().forEach(each -> prepare(each, onePhase, all));
@@ -270,11 +273,11 @@ final class XaBranch {
                 onePhase,
                 holdings -> registry.execute(() -> {
                     long bytes = add(holdings);
-                    storage.reserve().acquire(registry.memory().holder().user(user),
+                    storage.reserve().acquire(application,
                             ENTRY_RECORD_BYTES * (holdings.sends() + holdings.acknowledgements()));
                     messageBytes += onePhase ? 0 : holdings.messageBytes();
                     if (!onePhase && bytes > 0 && !charge(bytes, false)) {
-                        abort(registry.memoryLimitReached(user));
+                        abort(registry.memoryLimitReached(application));
                     }
                     all.succeed(storage.loop());
                 }),
@@ -422,9 +425,9 @@ final class XaBranch {
 
     private boolean charge(long bytes, boolean exemptFromLimit) {
         if (exemptFromLimit) {
-            registry.memory().user(user).acquire(bytes);
-        } else if (!registry.memory().user(user).tryAcquire(bytes)) {
-            metrics.limitExceeded("XA branch of user '" + user + "' over the memory limit for XA branches");
+            registry.memoryOf(application).acquire(bytes);
+        } else if (!registry.memoryOf(application).tryAcquire(bytes)) {
+            metrics.limitExceeded("XA branch of " + application + " over the memory limit for XA branches");
             return false;
         }
         chargedBytes += bytes;

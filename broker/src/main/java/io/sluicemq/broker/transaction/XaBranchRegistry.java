@@ -13,6 +13,7 @@ import io.sluicemq.api.topology.QueueKind;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.base.Quota;
+import io.sluicemq.base.resource.Holder;
 import io.sluicemq.base.resource.Resource;
 import io.sluicemq.base.resource.ResourceLedger;
 import io.sluicemq.base.resource.Share;
@@ -99,7 +100,8 @@ public final class XaBranchRegistry implements MemoryHolderTracker.Source {
         home.loop().execute(task);
     }
 
-    XaResult start(XaId xid, String user, StartMode mode, long timeoutMillis, XaParticipant participant) {
+    XaResult start(XaId xid, Holder application, StartMode mode, long timeoutMillis, XaParticipant participant) {
+        String user = application.enclosing(Holder.Kind.USER).name();
         if (!xid.isValid()) {
             return new XaResult(Code.XAER_INVAL, "a part of the XID exceeds " + XaId.MAX_PART_BYTES + " bytes");
         }
@@ -115,10 +117,10 @@ public final class XaBranchRegistry implements MemoryHolderTracker.Source {
         if (deleted) {
             return new XaResult(Code.XAER_RMERR, "vhost '" + host + "' was deleted");
         }
-        if (chargeReserve(user) instanceof BrokerError error) {
+        if (chargeReserve(application) instanceof BrokerError error) {
             return XaParticipant.refusal(error);
         }
-        XaBranch branch = new XaBranch(this, numbers.getAsLong(), xid, user, home.loop().currentTimeMillis());
+        XaBranch branch = new XaBranch(this, numbers.getAsLong(), xid, application, home.loop().currentTimeMillis());
         XaResult result = branch.join(participant, false);
         if (result.isOk()) {
             add(branch);
@@ -129,9 +131,9 @@ public final class XaBranchRegistry implements MemoryHolderTracker.Source {
 
     /** Charges a branch's start or prepare. Its outcome is never refused. */
     @Nullable
-    BrokerError chargeReserve(String user) {
-        return home.storage().reserve().tryAcquire(memory.holder().user(user),
-                () -> BRANCH_RECORD_BYTES + host.length() + user.length());
+    BrokerError chargeReserve(Holder application) {
+        return home.storage().reserve().tryAcquire(application,
+                () -> BRANCH_RECORD_BYTES + host.length() + application.enclosing(Holder.Kind.USER).name().length());
     }
 
     /** Returns false for a request that was recorded before. This loop appends the ID before the branch's records. */
@@ -200,9 +202,15 @@ public final class XaBranchRegistry implements MemoryHolderTracker.Source {
     }
 
     /** Thread-safe. */
-    BrokerError memoryLimitReached(String user) {
-        return new BrokerError.LimitReached("bytes for the XA branches of user '" + user + "'",
-                "limits.message-memory", host, memory.user(user).limit());
+    Share memoryOf(Holder application) {
+        return memory.ledger().share(application);
+    }
+
+    /** Thread-safe. */
+    BrokerError memoryLimitReached(Holder application) {
+        return new BrokerError.LimitReached("bytes for the XA branches of user '" + application.nameOf(Holder.Kind.USER)
+                + "' and application '" + application.name() + "'",
+                "limits.message-memory", host, memoryOf(application).limit());
     }
 
     List<XaId> inDoubt(String user) {
@@ -263,7 +271,8 @@ public final class XaBranchRegistry implements MemoryHolderTracker.Source {
 
     private void restore(List<XaRecord.Branch> records, Map<Long, List<XaParticipant.Holdings>> holdings) {
         for (XaRecord.Branch each : records) {
-            XaBranch branch = new XaBranch(this, each.branch(), each.xid(), each.user(), each.startedMillis());
+            XaBranch branch = new XaBranch(this, each.branch(), each.xid(),
+                    memory.holder().user(each.user()).application(""), each.startedMillis());
             add(branch);
             branch.restore(each.state(), each.directReplies(),
                     Objects.requireNonNullElse(holdings.remove(each.branch()), List.of()));

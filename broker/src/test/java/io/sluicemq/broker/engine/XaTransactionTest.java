@@ -432,7 +432,7 @@ class XaTransactionTest {
     @Test
     void shouldChargeAnAssociationThatOutlivesItsBranch() {
         use(JournaledTestBroker.open(SETUP));
-        broker.engine.connectionMemory().capacity((broker.engine.connectionMemory().used() + 1024) * 100 / 76);
+        broker.engine.connectionMemory().capacity((broker.engine.connectionMemory().used() + 1024) * 100 / 74);
         expect(Code.XA_OK, done -> xa.start(XID, StartMode.NEW, 1, done));
         broker.advanceMillis(100);
         expect(Code.XA_RBTIMEOUT, done -> xa.prepare(XID, done));

@@ -10,7 +10,7 @@ import io.sluicemq.management.metrics.MetricDefinition.Source;
 import java.util.List;
 import java.util.function.ToLongFunction;
 
-/** The metrics of the shared resources. Users and addresses are not labels, because their number is unbounded. */
+/** The metrics of the shared resources. Only the largest applications are labels, because clients name them. */
 final class ResourceMetrics {
 
     static final List<MetricDefinition> ALL = List.of(
@@ -27,9 +27,24 @@ final class ResourceMetrics {
                     perVirtualHost(HolderUsage::used)).by("resource", "virtual_host"),
             gauge("sluicemq_resource_vhost_limit",
                     "The usage that a virtual host can reach, given what the others use.",
-                    perVirtualHost(HolderUsage::limit)).by("resource", "virtual_host"));
+                    perVirtualHost(HolderUsage::limit)).by("resource", "virtual_host"),
+            gauge("sluicemq_resource_application_used",
+                    "An application's usage of a shared resource, for the five largest that hold at least 1 %.",
+                    perLargestApplication()).by("resource", "virtual_host", "user", "application"));
+
+    private static final int MAX_APPLICATIONS = 5;
 
     private ResourceMetrics() {}
+
+    private static Source perLargestApplication() {
+        return (data, points) -> data.server().resources().forEach(usage -> usage.holders().stream()
+                .filter(each -> each.holder().kind() == Holder.Kind.APPLICATION
+                        && each.used() >= usage.capacity() / 100)
+                .limit(MAX_APPLICATIONS)
+                .forEach(each -> points.add(each.used(), usage.resource().label(),
+                        each.holder().enclosing(Holder.Kind.VIRTUAL_HOST).name(),
+                        each.holder().enclosing(Holder.Kind.USER).name(), each.holder().name())));
+    }
 
     private static Source perResource(ToLongFunction<ResourceUsage> value) {
         return (data, points) -> data.server().resources()

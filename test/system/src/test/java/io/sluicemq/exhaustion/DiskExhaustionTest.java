@@ -146,7 +146,7 @@ class DiskExhaustionTest {
         channel(GREEDY).queueDeclare("forgotten", true, false, false, null);
         flood(GREEDY, 10_000, _ -> "forgotten");
 
-        assertIsolated("address 'forgotten' of user 'greedy'");
+        assertIsolated("address 'forgotten' of application '127.0.0.1' of user 'greedy'");
         eventually().until(() -> broker.process().httpGet("/api/queues").contains("disk share reached"));
         broker.assertServed(GREEDY, "/");
 

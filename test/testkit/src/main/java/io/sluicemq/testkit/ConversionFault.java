@@ -4,6 +4,7 @@ import static io.sluicemq.testkit.PagingFault.field;
 import static io.sluicemq.testkit.PagingFault.get;
 
 import io.sluicemq.base.Loop;
+import io.sluicemq.base.resource.Holder;
 import io.sluicemq.base.resource.Share;
 import java.util.HashSet;
 
@@ -45,7 +46,7 @@ public final class ConversionFault {
 
         @Override
         public boolean add(Object request) {
-            if (((Share) get(request, "share")).holder().name().equals(user)) {
+            if (((Share) get(request, "share")).holder().enclosing(Holder.Kind.USER).name().equals(user)) {
                 set(request, "onGranted", (Runnable) () -> {});
             }
             return super.add(request);

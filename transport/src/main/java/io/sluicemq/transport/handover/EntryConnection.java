@@ -15,6 +15,7 @@ import io.sluicemq.api.transport.Protocol;
 import io.sluicemq.api.transport.ProtocolEngine;
 import io.sluicemq.api.transport.TransportConnection;
 import io.sluicemq.base.LoopOwned;
+import io.sluicemq.base.resource.ApplicationName;
 import io.sluicemq.transport.ByteRelay;
 import io.sluicemq.transport.RelayHeader;
 import java.util.LinkedHashMap;
@@ -190,7 +191,9 @@ final class EntryConnection extends ShardConnection {
                 retry("shard " + shard + " is not connected: " + reason);
                 return;
             }
-            if (chargeTo(virtualHost, login.user().name()) instanceof String refusal) {
+            // Only the shard of the virtual host learns the client ID.
+            if (chargeTo(virtualHost, login.user().name(),
+                    ApplicationName.ofConnection(socket.name(), "")) instanceof String refusal) {
                 callback.onFailure(new BrokerError.Unavailable(refusal));
                 return;
             }

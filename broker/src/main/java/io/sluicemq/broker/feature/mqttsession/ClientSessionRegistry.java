@@ -21,6 +21,7 @@ import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.base.SnapshotRef;
 import io.sluicemq.base.TopicFilterMap;
+import io.sluicemq.base.resource.ApplicationName;
 import io.sluicemq.base.resource.Resource;
 import io.sluicemq.base.resource.Share;
 import io.sluicemq.broker.eventloop.BatchedLoopQuery;
@@ -183,10 +184,11 @@ public final class ClientSessionRegistry implements HostExtension {
     private void create(Request request, String user, boolean replaces) {
         evictEmptySessions(user);
         State state = new State(host.newQueueId(), host.name(), request.clientId(), user, request.expiryMillis(), 0);
-        if (!host.topology().checkCapacity(request.owner(), bytesOf(state), request.clientId(), request.response())) {
+        if (!host.topology().checkCapacity(request.owner(), bytesOf(state), state.expiryMillis() == 0,
+                request.clientId(), request.response())) {
             return;
         }
-        ClientSession session = add(state, request.expiryMillis() > 0);
+        ClientSession session = add(state, request.expiryMillis() > 0, request.owner().application().name());
         session.holder = request;
         session.append(host.home().storage(), state);
         host.home().counters().increment(Counter.RESUMABLE_SESSIONS);
@@ -195,8 +197,9 @@ public final class ClientSessionRegistry implements HostExtension {
                 session.durable() || replaces ? () -> host.home().storage().whenDurable(respond) : respond);
     }
 
-    private ClientSession add(State state, boolean durable) {
-        ClientSession session = new ClientSession(state, durable, memoryOf(state.user()).connection(state.clientId()));
+    private ClientSession add(State state, boolean durable, String application) {
+        ClientSession session = new ClientSession(state, durable,
+                memoryOf(state.user()).application(application).connection(state.clientId()));
         session.memory().acquire(bytesOf(state));
         sessions.put(state.clientId(), session);
         return session;
@@ -452,7 +455,7 @@ public final class ClientSessionRegistry implements HostExtension {
     @Override
     public void restore(JournalReplayer state, List<QueueProxy> queues) {
         for (SessionReplayer.RecoveredSession each : state.extension(SessionReplayer.class).sessions(host.name())) {
-            ClientSession session = add(each.state(), true);
+            ClientSession session = add(each.state(), true, ApplicationName.of(each.state().clientId(), ""));
             each.values().forEach(session::set);
             sharedQueuesOf(session).forEach(this::join);
         }
@@ -559,10 +562,10 @@ public final class ClientSessionRegistry implements HostExtension {
             return excess ? memory.parent().used() < memory.parent().limit() / 2 : memory.fits(bytesOf(name));
         }
 
-        /** Returns whether the session's user has used seven eighths of its share of topology memory. */
+        /** Returns whether the session's application has used seven eighths of its share of topology memory. */
         boolean isMemoryShort() {
-            Share user = memory.parent();
-            return user.headroom() < user.limit() / 8;
+            Share application = memory.parent();
+            return application.headroom() < application.limit() / 8;
         }
 
         /** Returns whether ending the session would publish a will, or forget the ID of a received message. */

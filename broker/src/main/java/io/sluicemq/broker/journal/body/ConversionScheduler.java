@@ -7,6 +7,7 @@ import io.sluicemq.api.message.ChunkedBody;
 import io.sluicemq.api.message.ConversionStore;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
+import io.sluicemq.base.resource.Holder;
 import io.sluicemq.base.resource.Share;
 import io.sluicemq.broker.journal.HeapBody;
 import java.util.HashSet;
@@ -15,12 +16,13 @@ import java.util.List;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
-/** Admits one loop's conversions. Those of a user start in the order of their requests. */
+/** Admits one loop's conversions. Those of an application start in the order of their requests. */
 @LoopOwned
 final class ConversionScheduler {
 
     /** Each running conversion does one slice of work per iteration of the loop. */
-    private static final int MAX_RUNNING_PER_USER = 8;
+    private static final int MAX_RUNNING_PER_APPLICATION = 8;
+    private static final int MAX_RUNNING_PER_USER = 12;
 
     private final LoopBodyStore store;
     private final Set<Request> waiting = new LinkedHashSet<>();
@@ -32,12 +34,18 @@ final class ConversionScheduler {
         this.admitLater = () -> loop.execute(this::admit);
     }
 
+    private long runningBeside(Share share, Holder.Kind kind) {
+        Holder holder = share.holder().enclosing(kind);
+        return running.stream().filter(each -> each.share.holder().enclosing(kind).equals(holder)).count();
+    }
+
     private void admit() {
         Set<Share> exhausted = new HashSet<>();
         for (Request request : List.copyOf(waiting)) {
             Share share = request.share;
             if (!exhausted.contains(share)
-                    && running.stream().filter(each -> each.share.equals(share)).count() < MAX_RUNNING_PER_USER
+                    && runningBeside(share, Holder.Kind.APPLICATION) < MAX_RUNNING_PER_APPLICATION
+                    && runningBeside(share, Holder.Kind.USER) < MAX_RUNNING_PER_USER
                     && share.acquireOrWait(request.bytes, request)) {
                 waiting.remove(request);
                 running.add(request);

@@ -68,7 +68,7 @@ public final class ConnectionDiskState {
         }
         return sizeBytes >= share.maxLimit()
                 ? new BrokerError.LimitReached("bytes of incomplete and uncommitted messages", "virtual-host-limits",
-                        share.parent().parent().holder().name(), share.maxLimit())
+                        holder.enclosing(Holder.Kind.VIRTUAL_HOST).name(), share.maxLimit())
                 : BrokerError.Overloaded.of(share);
     }
 

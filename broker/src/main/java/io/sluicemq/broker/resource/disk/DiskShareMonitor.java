@@ -166,7 +166,7 @@ public final class DiskShareMonitor {
         }
 
         private void finish(DiskShares shares) {
-            boolean limited = !shares.limitedUsers().isEmpty() || largest.stream().anyMatch(HolderUsage::limited);
+            boolean limited = !shares.limitedParents().isEmpty() || largest.stream().anyMatch(HolderUsage::limited);
             boolean notify = changed || limited != anyLimited;
             alarms += limited && !anyLimited ? 1 : 0;
             anyLimited = limited;
@@ -193,7 +193,7 @@ public final class DiskShareMonitor {
 
         private void publishUsage(DiskShares shares) {
             List<HolderUsage> all = new ArrayList<>();
-            for (HolderUsage each : shares.usersAndHosts()) {
+            for (HolderUsage each : shares.parents()) {
                 if (each.holder().kind() == Holder.Kind.VIRTUAL_HOST) {
                     all.add(each);
                 } else {

@@ -12,6 +12,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.stream.Collectors;
+import java.util.stream.Stream;
 
 /**
  * Attributes the journal's used space to its holders, and applies the {@link SharingRule}. Immutable.
@@ -19,7 +20,7 @@ import java.util.stream.Collectors;
  * <p>A queue holds the whole size of its messages, because it alone keeps them on the disk. Several queues can share a
  * record, so a user holds at most the sum of its queues. It holds at least its largest queue, and at least its part of
  * the records if each is divided among its queues. Each user is charged the same fraction of that range, such that the
- * charges add up to the space that the journal has measured.
+ * charges add up to the space that the journal has measured. The same fraction applies to each application.
  */
 final class DiskShares {
 
@@ -32,12 +33,17 @@ final class DiskShares {
     static final class Sample {
 
         private final Map<Holder, Range> users = new HashMap<>();
+        private final Map<Holder, Range> applications = new HashMap<>();
         private long connectionBytes;
         private int connections;
 
         void add(Holder holder, long bytes, long shareBytes) {
             if (bytes > 0) {
-                users.merge(requireNonNull(holder.parent()), new Range(bytes, shareBytes, bytes), Range::plus);
+                Range range = new Range(bytes, shareBytes, bytes);
+                users.merge(holder.enclosing(Holder.Kind.USER), range, Range::plus);
+                if (holder.parent() instanceof Holder parent && parent.kind() == Holder.Kind.APPLICATION) {
+                    applications.merge(parent, range, Range::plus);
+                }
                 if (holder.kind() == Holder.Kind.CONNECTION) {
                     connectionBytes += bytes;
                     connections++;
@@ -54,16 +60,20 @@ final class DiskShares {
         long min() {
             return Math.max(largest, shares);
         }
+
+        long at(double fraction) {
+            return min() + (long) (fraction * (sum - min()));
+        }
     }
 
     private final long capacityBytes;
     private final long usedBytes;
-    /** The users of which even an empty queue or connection is limited. */
-    private final Set<Holder> limitedUsers;
+    /** The users and applications of which even an empty queue or connection is limited. */
+    private final Set<Holder> limitedParents;
     private final double overheadFactor;
     private final long connectionBytes;
     private final int connections;
-    /** The charges of users and virtual hosts. */
+    /** The charges of applications, users and virtual hosts. */
     private final Map<Holder, Long> charges = new HashMap<>();
 
     DiskShares(long capacityBytes, JournalSpace.Usage measured, Sample sample) {
@@ -76,13 +86,14 @@ final class DiskShares {
         this.connections = sample.connections;
         double unshared = Math.clamp((double) (usedBytes - min) / Math.max(1, max - min), 0, 1);
         sample.users.forEach((user, range) -> {
-            long bytes = charge(range.min() + (long) (unshared * (range.sum - range.min())));
+            long bytes = charge(range.at(unshared));
             charges.put(user, bytes);
             charges.merge(requireNonNull(user.parent()), bytes, (one, other) -> Math.min(usedBytes, one + other));
         });
+        sample.applications.forEach((application, range) -> charges.put(application, charge(range.at(unshared))));
         // Only a full journal stops a user that holds nothing.
-        this.limitedUsers = sample.users.keySet().stream()
-                .filter(user -> isContended() && headroom(user.address(""), 0) <= 0).collect(Collectors.toSet());
+        this.limitedParents = Stream.concat(sample.users.keySet().stream(), sample.applications.keySet().stream())
+                .filter(parent -> isContended() && headroom(parent.address(""), 0) <= 0).collect(Collectors.toSet());
     }
 
     long capacityBytes() {
@@ -93,8 +104,8 @@ final class DiskShares {
         return usedBytes;
     }
 
-    Set<Holder> limitedUsers() {
-        return limitedUsers;
+    Set<Holder> limitedParents() {
+        return limitedParents;
     }
 
     long charge(long messageBytes) {
@@ -123,11 +134,12 @@ final class DiskShares {
     /** Whether a queue or connection of this size must not grow. A limited one resumes only with some headroom. */
     boolean limits(Holder holder, long messageBytes, boolean limitedNow) {
         if (!isContended() || messageBytes == 0) {
-            return isContended() && limitedUsers.contains(holder.parent());
+            return isContended() && (limitedParents.contains(holder.parent())
+                    || limitedParents.contains(holder.enclosing(Holder.Kind.USER)));
         }
         long charge = charge(messageBytes);
         long resumeBytes = limitedNow ? Math.min(MAX_RESUME_BYTES, charge / RESUME_DIVISOR) : 0;
-        return charges.containsKey(holder.parent()) && headroom(holder, charge) <= resumeBytes;
+        return charges.containsKey(holder.enclosing(Holder.Kind.USER)) && headroom(holder, charge) <= resumeBytes;
     }
 
     /** Whether connections hold half of the used space, and one of this size is among the larger ones. */
@@ -141,7 +153,7 @@ final class DiskShares {
         return new HolderUsage(holder, charge, charge + headroom(holder, charge), limited);
     }
 
-    List<HolderUsage> usersAndHosts() {
+    List<HolderUsage> parents() {
         List<HolderUsage> all = new ArrayList<>();
         charges.forEach((holder, charge) -> {
             long headroom = headroom(holder, charge);

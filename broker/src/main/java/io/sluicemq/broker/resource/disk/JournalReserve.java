@@ -36,18 +36,18 @@ public final class JournalReserve {
         }
     }
 
-    /** Charges a record to a user, together with the record that may delete it. Returns the refusal, or null. */
-    public @Nullable BrokerError tryAcquire(Holder user, IntSupplier recordBytes) {
+    /** Charges a record to an application, together with the record that may delete it. Returns the refusal, or null. */
+    public @Nullable BrokerError tryAcquire(Holder application, IntSupplier recordBytes) {
         return ledger.get() instanceof ResourceLedger current
-                && !current.share(user).tryAcquire(charge(recordBytes.getAsInt()))
-                        ? new BrokerError.Overloaded(Resource.JOURNAL_RESERVE, user)
+                && !current.share(application).tryAcquire(charge(recordBytes.getAsInt()))
+                        ? new BrokerError.Overloaded(Resource.JOURNAL_RESERVE, application)
                         : null;
     }
 
     /** Charges a record that has been written, regardless of the limit. */
-    public void acquire(Holder user, long recordBytes) {
+    public void acquire(Holder application, long recordBytes) {
         if (ledger.get() instanceof ResourceLedger current) {
-            current.share(user).acquire(charge(recordBytes));
+            current.share(application).acquire(charge(recordBytes));
         }
     }
 

@@ -206,7 +206,7 @@ public final class LoopDiskTracker {
     /** Updates the marks, and returns whether any has changed. */
     boolean apply(DiskShares next, Report report) {
         Collection<? extends MessageContainer> affected =
-                next.limitedUsers().equals(shares.limitedUsers()) ? tracked : queues;
+                next.limitedParents().equals(shares.limitedParents()) ? tracked : queues;
         shares = next;
         boolean changed = marksChanged;
         marksChanged = false;
@@ -259,8 +259,9 @@ public final class LoopDiskTracker {
 
     private boolean markPublishers(MessageContainer queue, PublisherCharges charges, Report report) {
         Set<String> limitedUsers = new HashSet<>();
-        for (Holder user : shares.limitedUsers()) {
-            if (queue.account().virtualHost().equals(user.nameOf(Holder.Kind.VIRTUAL_HOST))) {
+        for (Holder user : shares.limitedParents()) {
+            if (user.kind() == Holder.Kind.USER
+                    && queue.account().virtualHost().equals(user.nameOf(Holder.Kind.VIRTUAL_HOST))) {
                 limitedUsers.add(user.name());
             }
         }

@@ -25,7 +25,8 @@ public record ResourceReport(List<Entry> resources) {
 
     /** @param description names the holder with its usage and limit */
     public record HolderEntry(
-            String kind, String name, @Nullable String virtualHost, @Nullable String user, long used, long limit,
+            String kind, String name, @Nullable String virtualHost, @Nullable String user, @Nullable String application,
+            long used, long limit,
             boolean limited, String description) {}
 
     /**
@@ -72,7 +73,8 @@ public record ResourceReport(List<Entry> resources) {
     private static HolderEntry entry(HolderUsage usage, Resource.Unit unit) {
         Holder holder = usage.holder();
         return new HolderEntry(holder.kind().label(), holder.name(), holder.nameOf(Holder.Kind.VIRTUAL_HOST),
-                holder.nameOf(Holder.Kind.USER), usage.used(), usage.limit(), usage.limited(),
+                holder.nameOf(Holder.Kind.USER), holder.nameOf(Holder.Kind.APPLICATION), usage.used(), usage.limit(),
+                usage.limited(),
                 holder + " holds " + unit.format(usage.used())
                         + (usage.limited() ? " and is at its limit" : " of at most " + unit.format(usage.limit())));
     }

@@ -9,6 +9,7 @@ import io.sluicemq.api.session.Broker;
 import io.sluicemq.api.transport.ConnectionHandover;
 import io.sluicemq.api.transport.TransportConnection;
 import io.sluicemq.base.LoopOwned;
+import io.sluicemq.base.resource.ApplicationName;
 import io.sluicemq.protocol.amqp091.codec.ConnectionMethod;
 import io.sluicemq.protocol.amqp091.codec.FrameEncoder;
 import io.sluicemq.protocol.amqp091.codec.FrameFormat;
@@ -187,7 +188,8 @@ final class Amqp091Handshake {
         String name =
                 peer.connectionName().isEmpty() ? transport.name() : transport.name() + " " + peer.connectionName();
         Broker.SessionSpec spec = new Broker.SessionSpec(
-                virtualHost, login.user(), name, connection.version().label(), peer.product(), connection);
+                virtualHost, login.user(), name, connection.version().label(), peer.product(), "", false, connection,
+                ApplicationName.ofConnection(name, peer.clientId()));
         login.connect(spec, connection::onOpened, error -> {
             if (urlPath && error instanceof BrokerError.NotFound && virtualHost.matches("/.+")) {
                 connect(virtualHost.substring(1), false);

@@ -240,7 +240,8 @@ public final class LoginSequence {
 
     /** Like {@link #connect}, for a caller that has used {@link #route}. */
     public void openSession(Broker.SessionSpec spec, Consumer<BrokerSession> connected, Consumer<BrokerError> failed) {
-        if (connection.transport().chargeTo(spec.virtualHost(), spec.user().name()) instanceof String refusal) {
+        if (connection.transport().chargeTo(spec.virtualHost(), spec.user().name(),
+                spec.application()) instanceof String refusal) {
             this.<BrokerSession>pausing(connected, _ -> {}, failed).onFailure(new BrokerError.Unavailable(refusal));
             return;
         }
