@@ -14,6 +14,7 @@ import io.sluicemq.api.auth.Authenticator.Peer;
 import io.sluicemq.api.auth.UserAccess;
 import io.sluicemq.api.auth.UserPrincipal;
 import io.sluicemq.api.link.LinkAdmin;
+import io.sluicemq.api.producer.Permit;
 import io.sluicemq.api.session.Broker.SessionSpec;
 import io.sluicemq.api.session.BrokerSession;
 import io.sluicemq.api.session.SessionListener;
@@ -136,13 +137,8 @@ class LargeQueueListingIT {
         }
 
         @Override
-        public void onResourceAlarm(String reason) {
-            throw new AssertionError(reason);
-        }
-
-        @Override
-        public void onResourceAlarmCleared() {
-            throw new AssertionError();
+        public void onPermit(Permit permit) {
+            assertThat(permit.alarm()).isNull();
         }
     }
 

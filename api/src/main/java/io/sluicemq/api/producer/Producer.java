@@ -1,7 +1,6 @@
 package io.sluicemq.api.producer;
 
 import io.sluicemq.api.BrokerError;
-import io.sluicemq.api.message.Message;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
 import org.jspecify.annotations.Nullable;
@@ -132,24 +131,6 @@ public abstract class Producer {
     /** Returns whether a publish may overtake a blocked one for the same queue if their topics differ. */
     public boolean ordersPerTopic() {
         return false;
-    }
-
-    /** Returns whether to discard a message that would wait for an alarm or behind an earlier blocked publish. */
-    public boolean dropsIfBlocked(Message message) {
-        return false;
-    }
-
-    /** Returns whether its connection is over the limit on parked publishes, and its client cannot be stopped. */
-    public boolean exceedsParkingLimit() {
-        return false;
-    }
-
-    /**
-     * Returns the error with which the broker rejects a publish that would wait behind a parked one, or null to park it
-     * too. Called only if {@link #exceedsParkingLimit}.
-     */
-    public @Nullable BrokerError refuseParking() {
-        return null;
     }
 
     public final int parkedMessages() {

@@ -7,7 +7,7 @@ import io.sluicemq.base.LoopOwned;
 import java.time.Duration;
 import org.jspecify.annotations.Nullable;
 
-/** The part of a {@code BrokerSession} that publishes messages and applies producer flow control. */
+/** The part of a {@code BrokerSession} that publishes messages. */
 @LoopOwned
 public interface ProducerOperations {
 
@@ -47,71 +47,14 @@ public interface ProducerOperations {
     @Nullable
     PublishRefusal checkExchange(String exchange);
 
-    /**
-     * Returns whether the event loops that receive publishes are backlogged. If so, the caller stops reading until
-     * {@code resume} runs, once, on this loop. Otherwise {@code resume} is not retained.
-     */
-    boolean congested(Runnable resume);
+    /** Returns the receiver of the events from which the broker computes the connection's {@link Permit}. */
+    InputReport inputReport();
 
     /**
      * Adjusts the bytes that the protocol buffers for this client, such as queued frames and partial messages. They
      * count as message memory; closing the session releases any remainder.
      */
     void addBufferedBytes(long deltaBytes);
-
-    /**
-     * Applies the budget for input, which may call {@code SessionListener.spillInput} and {@code onInputWait}. Call after
-     * each read, once its {@linkplain #addBufferedBytes buffered bytes} are reported.
-     */
-    default void checkInput() {}
-
-    /** Returns the most bytes that the protocol should read before the next {@link #checkInput}. */
-    default int maxReadBytes() {
-        return Integer.MAX_VALUE;
-    }
-
-    /** Returns whether a memory or disk alarm is active, even if it does not block this session. */
-    boolean isResourceAlarmActive();
-
-    /**
-     * Returns whether a resource alarm applies to a publish to this destination. If so, the broker has called
-     * {@code SessionListener.onResourceAlarm}. The result only limits input: a protocol passes on every message that it
-     * has read, and the broker decides whether the message waits.
-     */
-    boolean isUnderAlarm(String exchange, String routingKey, boolean persistent);
-
-    /** Returns whether a resource alarm applies to the queues to which the latest message was routed. */
-    default boolean isLatestPublishUnderAlarm() {
-        return false;
-    }
-
-    /** Returns whether the broker can park a further publish in the journal. */
-    default boolean canParkOnDisk(long bodyBytes) {
-        return false;
-    }
-
-    /** Returns whether the rest of the disk allowance is needed for what is in flight when a producer is stopped. */
-    default boolean isDiskAllowanceLow() {
-        return false;
-    }
-
-    /** Returns the memory that the messages of this client's open transactions use, in bytes. */
-    default long transactionBytes() {
-        return 0;
-    }
-
-    /** Returns whether an alarm is active and {@link #transactionBytes} must not grow further. */
-    default boolean transactionsExceedShare() {
-        return false;
-    }
-
-    /** Returns the memory that this client's publishes may use while they are parked on disk. */
-    default long parkingLimitBytes() {
-        return fairShareBytes();
-    }
-
-    /** Returns this client's fair share of {@linkplain #addBufferedBytes buffered} bytes. */
-    long fairShareBytes();
 
     /**
      * Starts credit-based flow control for a producer's publishes to an exchange and routing key. Every publish by the

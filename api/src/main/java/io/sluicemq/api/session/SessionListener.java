@@ -1,5 +1,7 @@
 package io.sluicemq.api.session;
 
+import io.sluicemq.api.producer.Permit;
+
 /** Receives broker-initiated events for one session, on the session's event loop. */
 public interface SessionListener {
 
@@ -16,17 +18,22 @@ public interface SessionListener {
         onCloseRequested("another connection has taken over the session");
     }
 
-    /** Signals that a resource alarm blocks this session. Not repeated before {@link #onResourceAlarmCleared}. */
-    default void onResourceAlarm(String reason) {}
+    /** Passes the session's permit when the session opens, and whenever the permit may have changed. */
+    default void onPermit(Permit permit) {}
 
-    default void onResourceAlarmCleared() {}
+    /** Returns whether the client may send acknowledgements, which a read pause would delay. */
+    default boolean consumes() {
+        return false;
+    }
 
-    /** Signals that the session is still blocked, but the alarms may apply to fewer of its publishes. */
-    default void onResourceAlarmChanged() {}
+    /** Returns the number of producers that the client can use. */
+    default int producerCount() {
+        return 1;
+    }
 
     /**
-     * Returns whether the client fails a send or a commit that gets no response in time. An alarm then only withholds its
-     * credit, and the protocol must limit what the client still sends.
+     * Returns whether the client fails a send or a commit that gets no response in time. An alarm then withholds its
+     * credit instead of parking its messages.
      */
     default boolean requestsTimeOut() {
         return false;
@@ -40,9 +47,6 @@ public interface SessionListener {
 
     /** Asks the protocol to move incomplete bodies to the journal, because memory for input is short. */
     default void spillInput() {}
-
-    /** Asks the protocol to stop reading (true) until there is memory for input, or to continue. The values alternate. */
-    default void onInputWait(boolean waiting) {}
 
     default ConnectionDetails details() {
         return ConnectionDetails.UNKNOWN;

@@ -11,6 +11,7 @@ import io.sluicemq.api.admin.OperationRejectedException;
 import io.sluicemq.api.message.AddressScope;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.message.MessageFilter;
+import io.sluicemq.api.producer.Permit;
 import io.sluicemq.api.producer.PublishRefusal;
 import io.sluicemq.api.producer.PublishResult;
 import io.sluicemq.api.session.Broker;
@@ -119,13 +120,8 @@ public record AdminActions(Broker engine, List<? extends Loop> loops, AdminMessa
         }
 
         @Override
-        public void onResourceAlarm(String reason) {
-            alarm = reason;
-        }
-
-        @Override
-        public void onResourceAlarmCleared() {
-            alarm = null;
+        public void onPermit(Permit permit) {
+            alarm = permit.alarm();
         }
     }
 

@@ -102,7 +102,7 @@ final class PublishHandler {
             publish.beginStep();
             refuse(publish, error);
         } else if (producer.blockedReason() instanceof BlockedReason reason
-                && producer.dropsIfBlocked(publish.message())
+                && session.inputReport().dropsIfBlocked(producer, publish.message())
                 && (blockingAlarm(publish) != null || spool.mustTake(publish) || mustFollow(publish))) {
             counters.increment(Counter.DROPPED_WHILE_BLOCKED);
             publish.beginStep();
@@ -145,9 +145,9 @@ final class PublishHandler {
                 && charges.checkCapacity(publish.message()) instanceof BrokerError error) {
             return error;
         }
-        boolean excess = producer.parkedMessages() > 0 && producer.exceedsParkingLimit()
+        boolean excess = producer.parkedMessages() > 0 && session.inputReport().exceedsParkingLimit(producer)
                 && (spool.mustTake(publish) || mustFollow(publish)) && !publish.route().prefersPause();
-        return excess ? producer.refuseParking() : null;
+        return excess ? session.inputReport().refuseParking(producer) : null;
     }
 
     private @Nullable RoutingResult deferralQueue(RoutedPublish publish) {

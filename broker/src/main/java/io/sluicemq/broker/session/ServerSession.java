@@ -434,6 +434,7 @@ public final class ServerSession implements BrokerSession, QueueOwner, UnsentMes
     // ---- admin
 
     void onOpened() {
+        producers.inputReport().push();
         if (!admin && spec.user().external() instanceof ExternalLogin login) {
             loginMonitor = new ExternalLoginMonitor(this, login);
         }

@@ -217,19 +217,19 @@ final class SessionAlarmState {
         }
         if (blocked == (reason != null)) {
             if (blocked) {
-                listener.onResourceAlarmChanged();
+                producers.inputReport().onAlarmChanged(reason);
             }
             return;
         }
         blocked = !blocked;
         if (reason != null) {
             alarms.onSessionBlocked(reason, spec.virtualHost(), client.label());
-            listener.onResourceAlarm(reason);
+            producers.inputReport().onAlarmChanged(reason);
         } else {
             publishBlocked = false;
             needsDisk = false;
             transactionTimeout.cancel();
-            listener.onResourceAlarmCleared();
+            producers.inputReport().onAlarmChanged(null);
         }
     }
 

@@ -19,6 +19,7 @@ import io.sluicemq.api.producer.PublishRefusal;
 import io.sluicemq.api.producer.PublishResult;
 import io.sluicemq.api.session.Broker.SessionSpec;
 import io.sluicemq.api.session.SessionListener;
+import io.sluicemq.api.session.WaitReason;
 import io.sluicemq.api.topology.AddressOperations;
 import io.sluicemq.api.topology.Ownership;
 import io.sluicemq.api.topology.ServiceNames;
@@ -39,6 +40,7 @@ import io.sluicemq.broker.flow.PublishDeferrer;
 import io.sluicemq.broker.flow.RouteProbe;
 import io.sluicemq.broker.flow.SessionRateLimits;
 import io.sluicemq.broker.flow.credit.CreditReservation;
+import io.sluicemq.broker.flow.permit.ConnectionPermit;
 import io.sluicemq.broker.host.VirtualHost;
 import io.sluicemq.broker.observe.metrics.LoopMetrics;
 import io.sluicemq.broker.resource.disk.ConnectionDiskState;
@@ -62,7 +64,8 @@ import org.jspecify.annotations.Nullable;
 /** Routes a session's messages and applies flow control to its producers and transactions. */
 @LoopOwned
 public final class SessionProducers
-        implements ProducerOperations, CreditReservation.Owner, LocalTransaction.Owner, InputBudget.Client {
+        implements ProducerOperations, CreditReservation.Owner, LocalTransaction.Owner, InputBudget.Client,
+        ConnectionPermit.Session {
 
     private static final int CONGESTED_READ_BYTES = 4096;
 
@@ -81,6 +84,7 @@ public final class SessionProducers
     private final PublishHandler publisher;
     private final SessionAlarmState alarm;
     private final SessionListener listener;
+    private final ConnectionPermit permit;
     private final InputBudget.Account input;
     private final Set<CreditReservation> credits = new LinkedHashSet<>(0);
     private @Nullable ManagementRequests requests;
@@ -106,6 +110,7 @@ public final class SessionProducers
         this.routeCache = new RouteCache(registry.router(), budget);
         this.pendingRoutes = new PendingRoutes(tasks, memory, budget);
         this.listener = spec.listener();
+        this.permit = new ConnectionPermit(storage.loop(), this, listener, registry.parkingLines());
         this.input = memory.input().open(host.holder().user(spec.user().id()), this);
         this.admission = new AdmissionController(
                 host, storage.loop(), metrics.counters(), memory, metrics.blockedNanos(), session,
@@ -166,6 +171,16 @@ public final class SessionProducers
     @Override
     public SessionTransactions transactions() {
         return alarm.transactions();
+    }
+
+    @Override
+    public ConnectionPermit inputReport() {
+        return permit;
+    }
+
+    @Override
+    public String holderOf(WaitReason reason) {
+        return SessionWaits.holder(session, reason);
     }
 
     SessionAlarmState alarm() {
@@ -619,7 +634,7 @@ public final class SessionProducers
 
     @Override
     public void onInputWait(boolean waiting) {
-        listener.onInputWait(waiting);
+        permit.onInputWait(waiting);
     }
 
     @Override
@@ -683,6 +698,7 @@ public final class SessionProducers
     @Override
     public void abortBlockedPublishes() {
         storage.loop().assertCurrent();
+        permit.close();
         pendingRoutes.cancelAll();
         List.copyOf(credits).forEach(CreditReservation::close);
         int dropped = publisher.spool().close() + admission.close();

@@ -55,6 +55,7 @@ public final class SessionRegistry {
     private @Nullable Function<ServerSession, ManagementRequests> management;
     private final CreditRegistry credits;
     private final LogRateLimiter droppedLines = new LogRateLimiter(TimeUnit.SECONDS.toNanos(30));
+    private final LogRateLimiter parkingLines = new LogRateLimiter(TimeUnit.SECONDS.toNanos(10));
 
     public SessionRegistry(
             LoopContext context, CreditRegistry credits, SessionRegistry[] peers) {
@@ -80,6 +81,10 @@ public final class SessionRegistry {
 
     SessionRegistry[] peers() {
         return peers;
+    }
+
+    LogRateLimiter parkingLines() {
+        return parkingLines;
     }
 
     SpoolReader spoolReader() {

@@ -62,7 +62,7 @@ final class SessionWaits {
     }
 
     /** The switch has no default, so a new reason does not compile until it has a holder. */
-    private static String holder(ServerSession session, WaitReason reason) {
+    static String holder(ServerSession session, WaitReason reason) {
         LoopTasks tasks = session.context().tasks();
         LoopStorage storage = session.context().storage();
         ResourceAlarmMonitor alarms = session.context().alarms();

@@ -41,10 +41,10 @@ class InputBudgetTest {
 
         void read() {
             client.does(() -> {
-                int bytes = Math.min(FRAME - heldBytes, Math.min(64 << 10, client.client.producers().maxReadBytes()));
+                int bytes = Math.min(FRAME - heldBytes, Math.min(64 << 10, client.producers().maxReadBytes()));
                 hold(heldBytes + bytes == FRAME ? 0 : heldBytes + bytes);
                 frames += heldBytes == 0 ? 1 : 0;
-                client.client.producers().checkInput();
+                client.producers().checkInput();
             });
         }
 
@@ -100,7 +100,7 @@ class InputBudgetTest {
         Upload small = new Upload("/");
         small.client.does(() -> {
             small.hold(1000);
-            small.client.client.producers().checkInput();
+            small.client.producers().checkInput();
         });
         assertThat(small.client.awaitsInputMemory).isFalse();
     }

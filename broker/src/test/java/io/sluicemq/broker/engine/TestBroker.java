@@ -10,15 +10,18 @@ import io.sluicemq.api.consumer.ConsumerTarget;
 import io.sluicemq.api.consumer.Delivery;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.message.MessageFormat;
+import io.sluicemq.api.producer.Permit;
 import io.sluicemq.api.producer.PublishRefusal;
 import io.sluicemq.api.producer.PublishResult;
 import io.sluicemq.api.session.Broker.SessionSpec;
 import io.sluicemq.api.session.BrokerSession;
 import io.sluicemq.api.session.SessionListener;
+import io.sluicemq.api.session.WaitReason;
 import io.sluicemq.api.topology.TopologyOperations.BindingSpec;
 import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
 import io.sluicemq.api.topology.TopologyOperations.QueueStatus;
 import io.sluicemq.broker.observe.metrics.BrokerCounters;
+import io.sluicemq.broker.session.SessionProducers;
 import io.sluicemq.broker.settings.config.BrokerConfig;
 import io.sluicemq.store.JournalState;
 import io.sluicemq.store.sim.BackgroundJournal;
@@ -400,20 +403,20 @@ class TestBroker {
         }
 
         @Override
-        public void onInputWait(boolean waiting) {
-            awaitsInputMemory = waiting;
+        public void onPermit(Permit permit) {
+            awaitsInputMemory = permit.readBytes() == 0
+                    && permit.waits().stream().anyMatch(wait -> wait.reason() == WaitReason.INPUT_MEMORY);
+            if (permit.alarm() != null && lowCalls == recoveredCalls) {
+                lowCalls++;
+                lowReason = permit.alarm();
+            } else if (permit.alarm() == null && lowCalls > recoveredCalls) {
+                recoveredCalls++;
+                onAlarmCleared.run();
+            }
         }
 
-        @Override
-        public void onResourceAlarm(String reason) {
-            lowCalls++;
-            lowReason = reason;
-        }
-
-        @Override
-        public void onResourceAlarmCleared() {
-            recoveredCalls++;
-            onAlarmCleared.run();
+        SessionProducers producers() {
+            return (SessionProducers) client.producers();
         }
     }
 

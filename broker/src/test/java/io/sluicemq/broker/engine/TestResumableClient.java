@@ -125,10 +125,4 @@ final class TestResumableClient implements SessionListener {
     public void onCloseRequested(String reason) {
         throw new AssertionError("unexpected close request: " + reason);
     }
-
-    @Override
-    public void onResourceAlarm(String reason) {}
-
-    @Override
-    public void onResourceAlarmCleared() {}
 }

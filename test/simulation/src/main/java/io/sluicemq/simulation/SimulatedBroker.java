@@ -304,15 +304,5 @@ public final class SimulatedBroker {
         public void onCloseRequested(String reason) {
             throw new InvariantViolationError("asked to close: " + reason);
         }
-
-        @Override
-        public void onResourceAlarm(String reason) {
-            // It publishes nothing.
-        }
-
-        @Override
-        public void onResourceAlarmCleared() {
-            // It publishes nothing.
-        }
     }
 }

@@ -11,6 +11,7 @@ import io.sluicemq.api.consumer.ConsumerSpec.CreditMode;
 import io.sluicemq.api.consumer.Delivery;
 import io.sluicemq.api.consumer.Delivery.Outcome;
 import io.sluicemq.api.message.Message;
+import io.sluicemq.api.producer.Permit;
 import io.sluicemq.api.producer.Producer;
 import io.sluicemq.api.producer.PublishRefusal;
 import io.sluicemq.api.producer.PublishResult;
@@ -19,6 +20,7 @@ import io.sluicemq.api.session.BrokerSession;
 import io.sluicemq.api.session.SessionListener;
 import io.sluicemq.base.resource.Resource;
 import io.sluicemq.broker.resource.capacity.CapacityRequest;
+import io.sluicemq.broker.session.SessionProducers;
 import io.sluicemq.testkit.ManualLoop;
 import java.util.ArrayList;
 import java.util.HashMap;
@@ -269,7 +271,8 @@ final class SimulatedClient implements SessionListener {
     }
 
     private void publish(SimulatedDestination target, SimulatedProducer channel) {
-        if (low && random.nextInt(20) > 0 || client.producers().congested(() -> {}) || channels.isFull(channel)) {
+        if (low && random.nextInt(20) > 0 || ((SessionProducers) client.producers()).congested(() -> {})
+                || channels.isFull(channel)) {
             return;
         }
         SimulatedProducerLink link = links.get(channel);
@@ -794,14 +797,9 @@ final class SimulatedClient implements SessionListener {
     }
 
     @Override
-    public void onResourceAlarm(String reason) {
-        low = true;
-        alarms++;
-    }
-
-    @Override
-    public void onResourceAlarmCleared() {
-        low = false;
+    public void onPermit(Permit permit) {
+        alarms += !low && permit.alarm() != null ? 1 : 0;
+        low = permit.alarm() != null;
     }
 
     @Override

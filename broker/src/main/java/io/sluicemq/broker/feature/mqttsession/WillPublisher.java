@@ -126,14 +126,4 @@ final class WillPublisher extends Producer implements ServerSession.AdminListene
     protected void onThrottleChanged(boolean throttled) {
         // See onParkedChanged.
     }
-
-    @Override
-    public void onResourceAlarm(String reason) {
-        // There is no client to notify.
-    }
-
-    @Override
-    public void onResourceAlarmCleared() {
-        // See onResourceAlarm.
-    }
 }

@@ -108,8 +108,8 @@ final class IncomingTransfers extends ParkingProducer implements BodyAssembler.L
             current = transfer;
             if (session.addPartialBytes(transfer.header().bytes().length)) {
                 body.begin(length > 0 ? (int) length : BodyAssembler.UNKNOWN_LENGTH);
-                connection.parkedPublishes()
-                        .beforeBody(transfer.exchange(), transfer.key(), transfer.header().isPersistent(), length);
+                connection.inbound().report()
+                        .onBodyAnnounced(transfer.exchange(), transfer.key(), transfer.header().isPersistent(), length);
             }
         }
     }
@@ -312,12 +312,12 @@ final class IncomingTransfers extends ParkingProducer implements BodyAssembler.L
     }
 
     @Override
-    protected boolean isOpen() {
+    public boolean isOpen() {
         return session.isOpen();
     }
 
     @Override
-    protected boolean isAloneOnConnection() {
+    public boolean isAloneOnConnection() {
         return connection.channelCount() == 1 && !session.consumes();
     }
 
@@ -327,13 +327,8 @@ final class IncomingTransfers extends ParkingProducer implements BodyAssembler.L
     }
 
     @Override
-    protected void close(BrokerError error) {
-        session.fail(Amqp010Session.NO_COMMAND, error);
-    }
-
-    @Override
     public void onRejected(BrokerError error) {
-        close(error);
+        session.fail(Amqp010Session.NO_COMMAND, error);
     }
 
     @Override

@@ -267,7 +267,7 @@ final class Amqp091Channel implements ProtocolChannel, CommandQueue.Handler<Queu
                 failConnection(ReplyCode.CHANNEL_ERROR, id, "second 'channel.open' seen");
             case ChannelMethod.ChannelFlow m -> consumeHandler.flow(m.active());
             // The broker never waits for these two responses.
-            case ChannelMethod.ChannelFlowOk m -> publishHandler.producer().onFlowConfirmed();
+            case ChannelMethod.ChannelFlowOk m -> publishHandler.producer().control().onFlowConfirmed();
             case ChannelMethod.BasicCancelOk m -> {}
             case ChannelMethod.ChannelClose m -> onPeerClose();
             case ChannelMethod.ChannelCloseOk m ->

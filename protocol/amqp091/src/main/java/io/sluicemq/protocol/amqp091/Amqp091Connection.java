@@ -59,16 +59,11 @@ final class Amqp091Connection extends ProtocolConnection implements FrameHandler
     private @Nullable PublishMetadata metadata;
 
     Amqp091Connection(TransportConnection transport, Broker broker, Authenticator authenticator, Amqp091Options options,
-            LogRateLimiter preLoginLogLimiter, LogRateLimiter fullAddressLogLimiter) {
+            LogRateLimiter preLoginLogLimiter) {
         super(
                 transport,
                 new ConnectionLogger(transport.loop(), transport.name(), preLoginLogLimiter, LOG),
-                new ConnectionLimits(
-                        options.handshakeTimeout(),
-                        options.closeTimeout(),
-                        options.maxMessageBytes(),
-                        options.maxParkedBytes(),
-                        fullAddressLogLimiter));
+                new ConnectionLimits(options.handshakeTimeout(), options.closeTimeout(), options.maxMessageBytes()));
         this.options = options;
         this.handshake = new Amqp091Handshake(this, new LoginSequence(this, broker, authenticator), options);
         decoder.frameMax(options.handshakeFrameMax());
@@ -430,7 +425,7 @@ final class Amqp091Connection extends ProtocolConnection implements FrameHandler
 
     @Override
     protected boolean hasIncompleteCommands() {
-        closeDeferred |= !parkedPublishes().isEmpty();
+        closeDeferred |= hasParkedPublishes();
         return channels().stream().anyMatch(each -> !each.isIdle() || (closeDeferred && each.hasPendingConfirms()));
     }
 

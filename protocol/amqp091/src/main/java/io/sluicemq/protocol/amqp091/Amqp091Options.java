@@ -16,8 +16,6 @@ import org.jspecify.annotations.Nullable;
  * @param closeTimeout the maximum time to wait for close-ok
  * @param maxMessageBytes the maximum body size; a larger body closes the channel with 406
  * @param maxConsumersPerChannel the consumer limit; exceeding it closes the connection with 530
- * @param maxParkedBytes the bytes of queued frames per connection above which reading pauses; also the limit on blocked
- *     publishes of a client that does not support channel.flow
  * @param handshakeFrameMax the maximum frame size before tuning, in bytes; at least 4096, which a token or the client
  *     properties can exceed
  * @param selectors parses a selector; throws {@link IllegalArgumentException} for an invalid one
@@ -31,7 +29,6 @@ public record Amqp091Options(
         Duration closeTimeout,
         long maxMessageBytes,
         int maxConsumersPerChannel,
-        int maxParkedBytes,
         int handshakeFrameMax,
         Function<String, @Nullable MessageFilter> selectors) {
 
@@ -46,7 +43,6 @@ public record Amqp091Options(
         require(closeTimeout.isPositive(), "closeTimeout", closeTimeout);
         require(maxMessageBytes >= 0 && maxMessageBytes <= Integer.MAX_VALUE - 64, "maxMessageBytes", maxMessageBytes);
         require(maxConsumersPerChannel >= 1, "maxConsumersPerChannel", maxConsumersPerChannel);
-        require(maxParkedBytes >= 0, "maxParkedBytes", maxParkedBytes);
         require(handshakeFrameMax >= MIN_FRAME_MAX, "handshakeFrameMax", handshakeFrameMax);
     }
 
@@ -67,7 +63,6 @@ public record Amqp091Options(
                 Duration.ofSeconds(10),
                 128L << 20,
                 10_000,
-                256 * 1024,
                 16 * 1024,
                 _ -> {
                     throw new IllegalArgumentException("selectors are not enabled on this broker");

@@ -21,8 +21,6 @@ public final class Amqp091Protocol implements Protocol {
     private final Amqp091Options options;
     /** Limits logging caused by clients that have not opened a virtual host. */
     private final LogRateLimiter preLoginLogLimiter = new LogRateLimiter(TimeUnit.SECONDS.toNanos(10), 10);
-    /** Limits logging caused by clients that keep publishing to full addresses. */
-    private final LogRateLimiter fullAddressLogLimiter = new LogRateLimiter(TimeUnit.SECONDS.toNanos(10));
 
     public Amqp091Protocol(Broker broker, Authenticator authenticator, Amqp091Options options) {
         this.broker = broker;
@@ -46,8 +44,7 @@ public final class Amqp091Protocol implements Protocol {
 
     @Override
     public ProtocolEngine open(TransportConnection transport) {
-        return new Amqp091Connection(transport, broker, authenticator, options, preLoginLogLimiter,
-                fullAddressLogLimiter);
+        return new Amqp091Connection(transport, broker, authenticator, options, preLoginLogLimiter);
     }
 
     @Override

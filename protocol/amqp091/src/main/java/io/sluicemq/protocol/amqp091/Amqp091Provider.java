@@ -27,7 +27,6 @@ public final class Amqp091Provider implements ProtocolProvider {
                 defaults.closeTimeout(),
                 settings.maxMessageBytes(),
                 defaults.maxConsumersPerChannel(),
-                defaults.maxParkedBytes(),
                 defaults.handshakeFrameMax(),
                 settings.selectors());
         return new Amqp091Protocol(context.broker(), context.authenticator(), options);

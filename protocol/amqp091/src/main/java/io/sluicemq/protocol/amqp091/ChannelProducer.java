@@ -53,7 +53,7 @@ final class ChannelProducer extends ParkingProducer {
     }
 
     @Override
-    protected boolean isOpen() {
+    public boolean isOpen() {
         return channel.isOpen();
     }
 
@@ -63,17 +63,12 @@ final class ChannelProducer extends ParkingProducer {
     }
 
     @Override
-    protected void close(BrokerError error) {
-        onRejected(error);
+    public boolean survivesRejection() {
+        return true;
     }
 
     @Override
-    protected boolean mayRejectExcess() {
-        return !supportsFlow() || hasOverrunFlow();
-    }
-
-    @Override
-    protected boolean isAloneOnConnection() {
+    public boolean isAloneOnConnection() {
         return connection.channelCount() == 1 && channel.onlyPublishes();
     }
 

@@ -122,8 +122,7 @@ final class ChannelPublishHandler implements BodyAssembler.Listener {
         if (bodySize == 0) {
             body.finish();
         } else {
-            connection.parkedPublishes().beforeBody(exchange.value(), effectiveKey(), properties.persistent(),
-                    bodySize);
+            inbound.report().onBodyAnnounced(exchange.value(), effectiveKey(), properties.persistent(), bodySize);
         }
     }
 

@@ -57,7 +57,7 @@ class Amqp091FullAddressFuzzIT {
         client.broker.full.put("q", new BlockedReason("q", "/", "max-size-bytes 1000",
                 closesChannel ? UncooperativeProducerAction.CLOSE_CHANNEL : UncooperativeProducerAction.PAUSE));
         boolean obeys = kind.ordinal() <= Kind.QPID_JMS.ordinal();
-        long allowance = obeys ? 512 * KIB : Amqp091TestPeer.OPTIONS.maxParkedBytes();
+        long allowance = obeys ? 512 * KIB : 256 * KIB;
         ClientState state = new ClientState();
         for (Action move : moves) {
             switch (state.closing.contains(move.channel) ? "wait" : move.type) {

@@ -42,7 +42,7 @@ final class BlockedTestPublisher {
     static final int KIB = 1024;
 
     /** The number of 8 KiB messages that a client without channel.flow support may have parked. */
-    static final int ALLOWED = Amqp091TestPeer.OPTIONS.maxParkedBytes() / (8 * KIB);
+    static final int ALLOWED = 256 * KIB / (8 * KIB);
 
     final ManualLoop loop = ManualLoop.single();
     final StubBrokerSession broker = new StubBrokerSession(loop);

@@ -109,7 +109,7 @@ class ChannelConsumeHandlerTest {
     void shouldLimitTheConsumersOfAChannel() {
         Amqp091Options few = new Amqp091Options(
                 "1", 2047, 131072, 60, Amqp091TestPeer.OPTIONS.handshakeTimeout(),
-                Amqp091TestPeer.OPTIONS.closeTimeout(), 1000, 2, 1000, 4096,
+                Amqp091TestPeer.OPTIONS.closeTimeout(), 1000, 2, 4096,
                 Amqp091TestPeer.OPTIONS.selectors());
         peer = Amqp091TestPeer.connected(loop, broker, few, Amqp091TestPeer.capabilities());
         consume("a");

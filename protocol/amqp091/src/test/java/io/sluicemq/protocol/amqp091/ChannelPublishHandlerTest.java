@@ -497,12 +497,12 @@ class ChannelPublishHandlerTest {
 
     private void raiseAlarm() {
         broker.full.put("q", new BlockedReason("", "/", "memory", UncooperativeProducerAction.PAUSE));
-        loop.run(() -> broker.events.onResourceAlarm("memory"));
+        loop.run(() -> broker.permit.onAlarmChanged("memory"));
     }
 
     private void clearAlarm() {
         broker.full.clear();
-        loop.run(() -> broker.events.onResourceAlarmCleared());
+        loop.run(() -> broker.permit.onAlarmChanged(null));
         broker.storeAll();
     }
 
@@ -511,6 +511,6 @@ class ChannelPublishHandlerTest {
         return new Amqp091Options(
                 usual.version(), usual.channelMax(), usual.frameMax(), usual.heartbeatSeconds(),
                 usual.handshakeTimeout(), usual.closeTimeout(), bytes, usual.maxConsumersPerChannel(),
-                usual.maxParkedBytes(), usual.handshakeFrameMax(), usual.selectors());
+                usual.handshakeFrameMax(), usual.selectors());
     }
 }

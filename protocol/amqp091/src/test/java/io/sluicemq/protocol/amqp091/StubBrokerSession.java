@@ -15,6 +15,7 @@ import io.sluicemq.api.message.BodyStore;
 import io.sluicemq.api.message.ConversionStore;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.producer.BlockedReason;
+import io.sluicemq.api.producer.InputReport;
 import io.sluicemq.api.producer.Producer;
 import io.sluicemq.api.producer.ProducerCredits;
 import io.sluicemq.api.producer.ProducerOperations;
@@ -24,10 +25,12 @@ import io.sluicemq.api.session.Broker;
 import io.sluicemq.api.session.BrokerSession;
 import io.sluicemq.api.session.ConnectionMemory;
 import io.sluicemq.api.session.SessionListener;
+import io.sluicemq.api.session.WaitReason;
 import io.sluicemq.api.session.XaSession;
 import io.sluicemq.api.topology.AddressOperations;
 import io.sluicemq.api.topology.AddressSpec;
 import io.sluicemq.api.topology.TopologyOperations;
+import io.sluicemq.base.LogRateLimiter;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopTimeScheduler;
 import io.sluicemq.base.resource.Holder;
@@ -35,6 +38,7 @@ import io.sluicemq.base.resource.Resource;
 import io.sluicemq.base.resource.ResourceLedger;
 import io.sluicemq.broker.engine.BrokerEngine;
 import io.sluicemq.broker.engine.RecoveredBrokerState;
+import io.sluicemq.broker.flow.permit.ConnectionPermit;
 import io.sluicemq.broker.journal.body.LoopBodyStore;
 import io.sluicemq.broker.settings.config.BrokerConfig;
 import io.sluicemq.store.sim.BackgroundJournal;
@@ -47,13 +51,15 @@ import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 
 /**
  * A broker with one session, driven by the test. Records publishes; the test completes requests and sends deliveries.
  */
 final class StubBrokerSession
-        implements Broker, BrokerSession, TopologyOperations, ProducerOperations, ConsumerOperations {
+        implements Broker, BrokerSession, TopologyOperations, ProducerOperations, ConsumerOperations,
+        ConnectionPermit.Session {
 
     /** A request and its callback. */
     record PendingRequest(Object request, Callback<Object> reply) {}
@@ -63,6 +69,8 @@ final class StubBrokerSession
     private BodyStore bodies;
     SessionSpec spec;
     SessionListener events;
+    /** The real permit, which this stub supplies with the state of the broker. */
+    ConnectionPermit permit;
     BrokerError refuseConnect;
     final List<PendingRequest> requests = new ArrayList<>();
     final List<Message> published = new ArrayList<>();
@@ -98,6 +106,8 @@ final class StubBrokerSession
         if (refuseConnect != null) {
             reply.onFailure(refuseConnect);
         } else {
+            permit = new ConnectionPermit(loop, this, events, new LogRateLimiter(TimeUnit.SECONDS.toNanos(10)));
+            permit.push();
             reply.onSuccess(this);
         }
     }
@@ -423,7 +433,7 @@ final class StubBrokerSession
             bodyEngine = new BrokerEngine(new BrokerConfig(List.of("/"), 64 << 20), List.of(loop),
                     BackgroundJournal.open(loop.loops(), RecoveredBrokerState::open));
             UserPrincipal guest = UserPrincipal.named("guest", UserAccess.ALL);
-            bodyEngine.connect(new SessionSpec("/", guest, "", "", "", "", false, spec.listener()),
+            bodyEngine.connect(new SessionSpec("/", guest, "", "", "", "", false, _ -> {}),
                     loop, Callback.of(session -> bodies = session.bodies(), error -> {
                         throw new AssertionError(error);
                     }));
@@ -500,6 +510,54 @@ final class StubBrokerSession
     @Override
     public long fairShareBytes() {
         return fairShareBytes;
+    }
+
+    @Override
+    public long parkingLimitBytes() {
+        return fairShareBytes;
+    }
+
+    @Override
+    public InputReport inputReport() {
+        return permit;
+    }
+
+    @Override
+    public void checkInput() {}
+
+    @Override
+    public boolean isLatestPublishUnderAlarm() {
+        return false;
+    }
+
+    @Override
+    public boolean canParkOnDisk(long bodyBytes) {
+        return false;
+    }
+
+    @Override
+    public boolean isDiskAllowanceLow() {
+        return false;
+    }
+
+    @Override
+    public long transactionBytes() {
+        return 0;
+    }
+
+    @Override
+    public boolean transactionsExceedShare() {
+        return false;
+    }
+
+    @Override
+    public String holderOf(WaitReason reason) {
+        return reason.label();
+    }
+
+    @Override
+    public String toString() {
+        return spec.name();
     }
 
     List<String> publishedBodies() {
@@ -759,6 +817,7 @@ final class StubBrokerSession
     /** Fails blocked commits asynchronously, as the real broker does. */
     @Override
     public void abortBlockedPublishes() {
+        permit.close();
         for (PendingRequest each : List.copyOf(requests)) {
             if (commitsWait && each.request() instanceof Commit) {
                 loop.execute(() -> {

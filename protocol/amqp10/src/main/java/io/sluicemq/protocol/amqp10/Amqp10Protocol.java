@@ -47,12 +47,8 @@ public final class Amqp10Protocol implements Protocol {
         this.broker = broker;
         this.authenticator = authenticator;
         this.options = options;
-        this.limits = new ConnectionLimits(
-                options.handshakeTimeout(),
-                options.closeTimeout(),
-                options.maxMessageBytes(),
-                ConnectionLimits.DEFAULT_MAX_PARKED_BYTES,
-                new LogRateLimiter(TimeUnit.SECONDS.toNanos(10)));
+        this.limits =
+                new ConnectionLimits(options.handshakeTimeout(), options.closeTimeout(), options.maxMessageBytes());
         this.links = links;
     }
 

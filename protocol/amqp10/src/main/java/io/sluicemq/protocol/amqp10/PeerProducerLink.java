@@ -81,7 +81,7 @@ final class PeerProducerLink extends ProducerLink implements PeerReceiver {
     @Override
     public String blockedOn() {
         String reason = super.blockedOn();
-        return !reason.isEmpty() && connection().inbound().hasAlarm() ? connection().inbound().alarm() : reason;
+        return !reason.isEmpty() && connection().inbound().permit().alarm() instanceof String alarm ? alarm : reason;
     }
 
     // ---- credit

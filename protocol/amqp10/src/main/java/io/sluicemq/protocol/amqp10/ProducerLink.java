@@ -28,7 +28,6 @@ import io.sluicemq.protocol.amqp10.terminus.OutcomeNegotiator;
 import io.sluicemq.protocol.amqp10.terminus.ResolvedTarget;
 import io.sluicemq.protocol.amqp10.terminus.TerminusCallback;
 import io.sluicemq.protocol.common.connection.ConnectionReport;
-import io.sluicemq.protocol.common.connection.ParkedPublishLimiter;
 import io.sluicemq.protocol.common.producer.StoredBody;
 import java.nio.ByteBuffer;
 import java.util.Map;
@@ -519,14 +518,12 @@ sealed class ProducerLink extends TerminusLink permits PeerProducerLink {
                 incoming.toMessage(to.exchange(), key, client, connection().loop().currentTimeMillis())
                         .scope(to.scope());
         credit.estimate(message.sizeBytes());
-        long chargedBytes = producer().chargedBytes();
+        credit.producer().control().beforePublish(message);
         PublishResult reached = transaction == null
                 ? client.producers().publish(message, received, credit.producer())
                 : transaction.publish(message, credit.producer());
         connection().inbound().onPublished();
-        if (connection().inbound().hasAlarm()) {
-            limitInput(message, transaction != null, producer().chargedBytes() - chargedBytes);
-        }
+        credit.producer().control().afterPublish(message, reached, transaction != null);
         if (reached instanceof PendingPublishResult pending) {
             pending.whenKnown(known -> {
                 settleRouted(received, transaction, to, known);
@@ -577,18 +574,6 @@ sealed class ProducerLink extends TerminusLink permits PeerProducerLink {
             finish(received, transaction.accepted());
         } else if (received != null) {
             received.seal();
-        }
-    }
-
-    /** Credit counts messages, so it does not bound the bytes that arrive during an alarm. */
-    private void limitInput(Message message, boolean transactional, long parkedBytes) {
-        ParkedPublishLimiter limiter = connection().parkedPublishes();
-        boolean onCredit = producer().credit() != null;
-        if (transactional && !onCredit) {
-            limiter.onUncommitted(message);
-        } else {
-            limiter.onAcceptedDuringAlarm(
-                    onCredit ? message.sizeBytes() : parkedBytes, connection().options().windowBytes());
         }
     }
 

@@ -3,9 +3,8 @@ package io.sluicemq.protocol.amqp10;
 import static java.util.Objects.requireNonNull;
 
 import io.sluicemq.api.BrokerError;
-import io.sluicemq.api.producer.Producer;
+import io.sluicemq.api.producer.ClientProducer;
 import io.sluicemq.api.producer.ProducerCredits;
-import io.sluicemq.api.session.WaitReason;
 import io.sluicemq.api.topology.PublishDestination;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.protocol.common.producer.ProducerWindow;
@@ -28,7 +27,6 @@ final class ProducerLinkCredit extends ProducerWindow {
 
     /** The highest credit that the peer has held. */
     private int peakCredit;
-    private boolean throttled;
     /** The size of the messages awaiting address lookup. */
     private long resolvingBytes;
 
@@ -46,7 +44,7 @@ final class ProducerLinkCredit extends ProducerWindow {
     }
 
     @Override
-    public Producer producer() {
+    public ClientProducer producer() {
         return producer;
     }
 
@@ -63,7 +61,7 @@ final class ProducerLinkCredit extends ProducerWindow {
 
     @Override
     protected boolean canGrant() {
-        return link.canGrantCredit() && !throttled;
+        return link.canGrantCredit();
     }
 
     @Override
@@ -101,10 +99,10 @@ final class ProducerLinkCredit extends ProducerWindow {
         link.sendFlow(deliveryCount, remaining());
     }
 
-    private final class LinkProducer extends Producer {
+    private final class LinkProducer extends ClientProducer {
 
         LinkProducer() {
-            super(connection().loop());
+            super(connection().loop(), connection().inbound().report(), FlowSupport.CREDIT);
         }
 
         @Override
@@ -113,7 +111,7 @@ final class ProducerLinkCredit extends ProducerWindow {
         }
 
         @Override
-        protected void onParkedChanged() {
+        protected void afterParkedChanged() {
             replenish();
         }
 
@@ -123,10 +121,18 @@ final class ProducerLinkCredit extends ProducerWindow {
         }
 
         @Override
-        protected void onThrottleChanged(boolean throttle) {
-            throttled = throttle;
-            connection().report().onWaitChanged(WaitReason.THROTTLED, throttle);
-            if (!throttle) {
+        public boolean isOpen() {
+            return true; // a detached link grants no credit
+        }
+
+        @Override
+        public long creditBytes() {
+            return connection().options().windowBytes();
+        }
+
+        @Override
+        protected void onFlowChanged(boolean active) {
+            if (active) {
                 replenish();
             }
         }

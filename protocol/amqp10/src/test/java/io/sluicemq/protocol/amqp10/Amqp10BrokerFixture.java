@@ -98,12 +98,6 @@ final class Amqp10BrokerFixture {
 
         @Override
         public void onCloseRequested(String reason) {}
-
-        @Override
-        public void onResourceAlarm(String reason) {}
-
-        @Override
-        public void onResourceAlarmCleared() {}
     }
 
     BrokerCounters counters() {

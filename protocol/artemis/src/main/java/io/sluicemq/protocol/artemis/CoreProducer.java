@@ -39,7 +39,7 @@ final class CoreProducer extends ParkingProducer {
     private boolean rejected;
 
     CoreProducer(CoreSession session, String address) {
-        super(session.connection, FlowSupport.CREDIT);
+        super(session.connection, FlowSupport.WINDOW);
         this.session = session;
         this.connection = session.connection;
         this.address = address;
@@ -80,10 +80,6 @@ final class CoreProducer extends ParkingProducer {
     PublishResult send(Message message, @Nullable Completion completion) {
         PublishResult result =
                 publish(message, completion, session.transaction.includesSends() ? session.transaction : null);
-        if (connection.inbound().hasAlarm()) {
-            connection.parkedPublishes().onAcceptedDuringAlarm(message.sizeBytes(),
-                    connection.settings().windowBytes());
-        }
         ledger.onPublished(message.sizeBytes());
         return result;
     }
@@ -128,6 +124,11 @@ final class CoreProducer extends ParkingProducer {
     }
 
     @Override
+    public long creditBytes() {
+        return connection.settings().windowBytes();
+    }
+
+    @Override
     protected void onFlowChanged(boolean active) {
         loop().execute(ledger::update); // admission control may be in progress
     }
@@ -155,12 +156,12 @@ final class CoreProducer extends ParkingProducer {
     }
 
     @Override
-    protected boolean isOpen() {
+    public boolean isOpen() {
         return session.isOpen() && !closing;
     }
 
     @Override
-    protected void close(BrokerError error) {
+    public void close(BrokerError error) {
         closing = true;
         connection.failLater(ClientError.of(error).description());
     }

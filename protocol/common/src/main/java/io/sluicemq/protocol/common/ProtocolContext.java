@@ -9,23 +9,16 @@ import java.util.concurrent.TimeUnit;
  * The services that all connections of a protocol share. Thread-safe.
  *
  * @param handshakeLog limits logging caused by clients that have not opened a virtual host
- * @param fullAddressLog limits logging caused by clients that keep publishing to full addresses
  */
 public record ProtocolContext(
         Broker broker,
         Authenticator authenticator,
         ProtocolSettings settings,
-        LogRateLimiter handshakeLog,
-        LogRateLimiter fullAddressLog) {
+        LogRateLimiter handshakeLog) {
 
     private static final long LOG_PERIOD_NANOS = TimeUnit.SECONDS.toNanos(10);
 
     public ProtocolContext(Broker broker, Authenticator authenticator, ProtocolSettings settings) {
-        this(
-                broker,
-                authenticator,
-                settings,
-                new LogRateLimiter(LOG_PERIOD_NANOS, 10),
-                new LogRateLimiter(LOG_PERIOD_NANOS));
+        this(broker, authenticator, settings, new LogRateLimiter(LOG_PERIOD_NANOS, 10));
     }
 }

@@ -143,7 +143,7 @@ final class MqttDecoder implements BodyAssembler.Listener {
             incomplete = publish;
             connection.inbound().addPartialBytes(publish.contentBytes());
             body.begin(bodyBytes);
-            connection.parkedPublishes().beforeBody(AddressOperations.TOPIC_EXCHANGE, key, qos > 0, bodyBytes);
+            connection.inbound().report().onBodyAnnounced(AddressOperations.TOPIC_EXCHANGE, key, qos > 0, bodyBytes);
         }
     }
 

@@ -164,10 +164,9 @@ final class MqttProducer extends ParkingProducer {
         }
     }
 
-    /** A client cannot be stopped from publishing with QoS 0, and a read pause would stop its other topics too. */
     @Override
-    public boolean dropsIfBlocked(Message message) {
-        return connection.parkedPublishes().isNearLimit() && MqttMessageFormat.qos(message.header()) == 0;
+    public boolean isExpendable(Message message) {
+        return MqttMessageFormat.qos(message.header()) == 0;
     }
 
     private void publishUnacknowledged(Message message) {
@@ -404,12 +403,12 @@ final class MqttProducer extends ParkingProducer {
     }
 
     @Override
-    protected boolean isOpen() {
+    public boolean isOpen() {
         return open;
     }
 
     @Override
-    protected void close(BrokerError error) {
+    public void close(BrokerError error) {
         open = false;
         loop().execute(() -> connection.fail(ReasonCode.QUOTA_EXCEEDED, ClientError.of(error).description()));
     }

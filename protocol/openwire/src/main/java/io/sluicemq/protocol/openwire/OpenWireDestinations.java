@@ -114,7 +114,7 @@ final class OpenWireDestinations {
     /** Pauses reading before a large body for which an alarm leaves no space. */
     void beforeBody(JmsDestination destination, boolean persistent, int bodyBytes) {
         for (JmsDestination part : DestinationSyntax.parts(destination)) {
-            connection.parkedPublishes().beforeBody(
+            connection.inbound().beforeBody(
                     connection.session().addresses().route(resolver.toDestination(toBroker(part))).current(),
                     persistent, bodyBytes);
         }

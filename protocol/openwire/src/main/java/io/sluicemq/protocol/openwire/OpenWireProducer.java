@@ -7,13 +7,11 @@ import io.sluicemq.api.message.DuplicateId;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.producer.PublishRefusal;
 import io.sluicemq.api.producer.PublishResult;
-import io.sluicemq.api.session.WaitReason;
 import io.sluicemq.api.topology.PublishDestination;
 import io.sluicemq.api.topology.Route;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.protocol.common.ClientError;
 import io.sluicemq.protocol.common.address.JmsDestination;
-import io.sluicemq.protocol.common.connection.ParkedPublishLimiter;
 import io.sluicemq.protocol.common.connection.ParkingProducer;
 import io.sluicemq.protocol.common.jms.ScheduledSend;
 import io.sluicemq.protocol.openwire.codec.OpenWireCommand.CommandEnvelope;
@@ -33,7 +31,7 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * A JMS producer. While its address is full, the broker withholds the response to a synchronous send and the
- * ProducerAck of a producer with a window. Other sends are parked, within the limits of {@link ParkedPublishLimiter}.
+ * ProducerAck of a producer with a window. Other sends are parked.
  */
 @LoopOwned
 final class OpenWireProducer extends ParkingProducer {
@@ -64,14 +62,13 @@ final class OpenWireProducer extends ParkingProducer {
     private long owedBytes;
     private boolean ackDue;
     private boolean transacted;
-    private boolean pausesReading;
     private boolean removed;
 
     /** Rejects all sends until the parked ones are admitted. */
     private @Nullable OpenWireError overflow;
 
     OpenWireProducer(OpenWireConnection connection, SessionMemberId id, int windowBytes) {
-        super(connection, FlowSupport.CREDIT);
+        super(connection, FlowSupport.WINDOW);
         String connectionId = connection.handshake().connectionId();
         this.connection = connection;
         this.dispatcher = connection.dispatcher();
@@ -276,48 +273,40 @@ final class OpenWireProducer extends ParkingProducer {
     @Override
     protected void onFlowChanged(boolean active) {
         if (active) {
-            resumeReading();
             sendAck();
-        } else if (windowId == null && parkedMessages() == 0 && isAloneOnConnection()) {
-            pausesReading = true; // the only way to slow this producer to the rate of its consumers
-            connection.pauses().add(WaitReason.THROTTLED);
-        }
-    }
-
-    private void resumeReading() {
-        if (pausesReading) {
-            pausesReading = false;
-            connection.pauses().remove(WaitReason.THROTTLED);
         }
     }
 
     @Override
-    protected boolean mayRejectExcess() {
-        return windowId == null || hasOverrunFlow();
+    public boolean obeysFlow() {
+        return windowId != null;
     }
 
     @Override
-    protected boolean isAloneOnConnection() {
+    public boolean survivesRejection() {
+        return true;
+    }
+
+    @Override
+    public boolean isAloneOnConnection() {
         return connection.channelCount() == 1
                 && dispatcher.sessions().stream().allMatch(OpenWireSession::hasOnlyOneProducer);
     }
 
     void remove() {
         removed = true;
-        resumeReading();
         release();
     }
 
     @Override
-    protected boolean isOpen() {
+    public boolean isOpen() {
         return !removed && (overflow == null || parkedMessages() == 0);
     }
 
     /** OpenWire cannot close a producer, so its sends fail instead. */
     @Override
-    protected void close(BrokerError error) {
+    public void close(BrokerError error) {
         overflow = OpenWireError.of(error);
-        resumeReading();
     }
 
     @Override

@@ -140,7 +140,7 @@ final class StompConnection extends ProtocolConnection {
     void onLargeBody(StompFrame head, long bodyBytes) {
         channel().submit(head.receipt(), 0, request -> channel().producer.resolve(head, request, routes -> routes
                 .forEach(
-                        route -> parkedPublishes().beforeBody(route.current(), head.isTrue("persistent"), bodyBytes))));
+                        route -> inbound().beforeBody(route.current(), head.isTrue("persistent"), bodyBytes))));
     }
 
     private StompSession channel() {

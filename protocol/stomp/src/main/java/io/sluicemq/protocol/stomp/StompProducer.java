@@ -233,13 +233,8 @@ final class StompProducer extends ParkingProducer implements CommandQueue.Handle
     }
 
     @Override
-    protected boolean isAloneOnConnection() {
+    public boolean isAloneOnConnection() {
         return subscriptions.isEmpty() && targets().size() <= 1;
-    }
-
-    @Override
-    protected void close(BrokerError error) {
-        onRejected(error);
     }
 
     /** A later task, because the broker is still processing the publish. */

@@ -215,12 +215,6 @@ final class ClusterWorkload implements SessionListener {
         throw new AssertionError("the session was closed: " + reason);
     }
 
-    @Override
-    public void onResourceAlarm(String reason) {}
-
-    @Override
-    public void onResourceAlarmCleared() {}
-
     private final class Subscriber implements ConsumerTarget {
         ConsumerHandle handle;
         boolean cancelled;

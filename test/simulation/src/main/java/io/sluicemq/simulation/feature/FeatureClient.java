@@ -88,14 +88,4 @@ final class FeatureClient implements SessionListener {
             });
         }
     }
-
-    @Override
-    public void onResourceAlarm(String reason) {
-        // The workloads bound their unconfirmed publishes.
-    }
-
-    @Override
-    public void onResourceAlarmCleared() {
-        // The client has not paused.
-    }
 }

@@ -58,16 +58,6 @@ abstract class SimulatedSession implements SessionListener {
         throw new InvariantViolationError("the broker closed the client's session: " + reason);
     }
 
-    @Override
-    public void onResourceAlarm(String reason) {
-        // The workloads bound their publishes.
-    }
-
-    @Override
-    public void onResourceAlarmCleared() {
-        // The client has not paused.
-    }
-
     /** A consumer that the broker must never cancel. */
     abstract static class StrictConsumer implements ConsumerTarget {
         @Override

@@ -91,14 +91,4 @@ final class MoveClient implements SessionListener {
             loop.execute(close);
         }
     }
-
-    @Override
-    public void onResourceAlarm(String reason) {
-        // The unconfirmed publishes are bounded.
-    }
-
-    @Override
-    public void onResourceAlarmCleared() {
-        // The client has not paused.
-    }
 }

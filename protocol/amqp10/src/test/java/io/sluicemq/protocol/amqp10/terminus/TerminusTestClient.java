@@ -12,6 +12,7 @@ import io.sluicemq.api.consumer.Delivery;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.message.MessageFilter;
 import io.sluicemq.api.message.MessageFormat;
+import io.sluicemq.api.producer.Permit;
 import io.sluicemq.api.producer.PublishRefusal;
 import io.sluicemq.api.producer.PublishResult;
 import io.sluicemq.api.session.Broker.SessionSpec;
@@ -172,12 +173,9 @@ final class TerminusTestClient {
         }
 
         @Override
-        public void onResourceAlarm(String reason) {
-            throw new AssertionError(reason);
+        public void onPermit(Permit permit) {
+            assertThat(permit.alarm()).isNull();
         }
-
-        @Override
-        public void onResourceAlarmCleared() {}
     }
 
     // ---- broker requests

@@ -69,7 +69,7 @@ public final class CommandQueue<C> {
     public void enqueue(C command) {
         queued.add(command);
         oversized |= queued.size() > RETAINED_COMMANDS;
-        connection.inbound().onCommandQueued(handler.sizeBytes(command));
+        connection.inbound().onCommandsQueued(handler.sizeBytes(command));
     }
 
     /** Processes queued commands until the channel has to wait again. */
@@ -108,7 +108,7 @@ public final class CommandQueue<C> {
             oversized = false;
             queued = new ArrayDeque<>(0);
         }
-        connection.inbound().onCommandDequeued(handler.sizeBytes(command));
+        connection.inbound().onCommandsQueued(-handler.sizeBytes(command));
         return command;
     }
 

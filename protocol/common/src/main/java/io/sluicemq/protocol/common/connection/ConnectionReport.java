@@ -2,8 +2,10 @@ package io.sluicemq.protocol.common.connection;
 
 import io.sluicemq.api.auth.UserPrincipal;
 import io.sluicemq.api.producer.BlockedReason;
+import io.sluicemq.api.producer.Permit;
 import io.sluicemq.api.producer.Producer;
 import io.sluicemq.api.session.ConnectionDetails;
+import io.sluicemq.api.session.Wait;
 import io.sluicemq.api.session.WaitReason;
 import io.sluicemq.api.transport.ConnectionHandover;
 import io.sluicemq.api.transport.TransportConnection;
@@ -17,6 +19,7 @@ import java.util.EnumMap;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 
@@ -109,7 +112,9 @@ public final class ConnectionReport {
     ConnectionDetails details(ProtocolConnection connection) {
         List<ConnectionDetails.Channel> channels =
                 connection.channels().stream().map(ProtocolChannel::details).toList();
-        String alarm = connection.inbound().alarm();
+        Permit permit = connection.inbound().permit();
+        List<Wait> permitWaits = permit.waits();
+        String alarm = Objects.requireNonNullElse(permit.alarm(), "");
         boolean alarmed = !alarm.isEmpty() && connection.hasProducers();
         String blockedOn = channels.stream()
                 .map(ConnectionDetails.Channel::blockedOn)
@@ -122,6 +127,10 @@ public final class ConnectionReport {
             reason = waits.keySet().stream().filter(connection.pauses()::has).map(WaitReason::description)
                     .findFirst().orElse("");
         }
+        if (reason.isEmpty() && permit.readBytes() == 0) {
+            reason = permitWaits.getFirst().reason().description();
+        }
+        permitWaits.forEach(wait -> waits.put(wait.reason(), wait.holder()));
         if (alarmed) {
             waits.put(WaitReason.ALARM, alarm);
         }
@@ -131,7 +140,7 @@ public final class ConnectionReport {
         ConnectionDetails.State state;
         if (!connection.running()) {
             state = ConnectionDetails.State.CLOSING;
-        } else if (alarmed || connection.pauses().has(WaitReason.FULL_ADDRESS)) {
+        } else if (alarmed || permitWaits.stream().anyMatch(wait -> wait.reason() == WaitReason.FULL_ADDRESS)) {
             state = ConnectionDetails.State.BLOCKED;
         } else {
             state = reason.isEmpty() ? ConnectionDetails.State.RUNNING : ConnectionDetails.State.FLOW;

@@ -1,6 +1,8 @@
 package io.sluicemq.protocol.common.connection;
 
 import io.sluicemq.api.BrokerError;
+import io.sluicemq.api.producer.InputReport;
+import io.sluicemq.api.producer.Permit;
 import io.sluicemq.api.session.WaitReason;
 import io.sluicemq.api.topology.Destination;
 import io.sluicemq.api.topology.PublishDestination;
@@ -11,7 +13,7 @@ import java.util.Objects;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
-/** Connection-wide backpressure: resource alarms, congested event loops, and the memory of unprocessed input. */
+/** Reports a connection's input to the broker, and applies the {@link Permit} that the broker computes from it. */
 @LoopOwned
 public final class InboundFlowControl {
 
@@ -19,19 +21,17 @@ public final class InboundFlowControl {
     private static final long MAX_PARTIAL_BYTES = 16L << 20;
 
     private static final int MAX_READ_BYTES = 64 << 10;
-    /** No budget covers a connection before its login. */
-    private static final int MAX_HANDSHAKE_READ_BYTES = 4096;
+    /** The size of a read that no permit covers: before the login, or one that was under way at a pause. */
+    private static final int MIN_READ_BYTES = 4096;
 
     private final ProtocolConnection connection;
     private final ReadPauseTracker pauses;
-    private final Runnable caughtUp;
     private final Set<Runnable> spillables = new LinkedHashSet<>(0);
 
-    private boolean publishedSinceCheck;
+    /** Null until the broker has opened the session. */
+    private @Nullable Permit permit;
     private boolean hasPublished;
-    private @Nullable String alarm;
-    private @Nullable String fullAddress;
-    private @Nullable String fullJournal;
+    private boolean alarmed;
     private boolean blocked;
     private long queuedBytes;
     private long partialBytes;
@@ -42,16 +42,49 @@ public final class InboundFlowControl {
     InboundFlowControl(ProtocolConnection connection, ReadPauseTracker pauses) {
         this.connection = connection;
         this.pauses = pauses;
-        this.caughtUp = () -> pauses.remove(WaitReason.CONGESTION);
+    }
+
+    public InputReport report() {
+        return connection.session().producers().inputReport();
+    }
+
+    /** Must not be called before the session is open. */
+    public Permit permit() {
+        return Objects.requireNonNull(permit);
+    }
+
+    void onPermit(Permit current) {
+        permit = current;
+        if (connection.phase() == ProtocolConnection.Phase.HANDSHAKE) {
+            return;
+        }
+        pauses.setByPermit(current.readBytes() == 0);
+        String notice = current.blockedNotice();
+        if (blocked != (notice != null) && connection.running()) {
+            blocked = !blocked;
+            connection.onBlockedChanged(notice);
+        }
+        if (alarmed != hasAlarm()) {
+            alarmed = !alarmed;
+            if (!alarmed) {
+                connection.resumeChannels();
+            }
+        }
+    }
+
+    public boolean hasAlarm() {
+        return permit != null && permit.alarm() != null;
     }
 
     /** Records work for other event loops, such as a publish. */
     public void onPublished() {
-        publishedSinceCheck = true;
-        if (!hasPublished) {
-            hasPublished = true;
-            updateBlocked();
-        }
+        hasPublished = true;
+        report().onPublished();
+    }
+
+    /** Reports the destination and size of a message whose body has not been read yet. */
+    public void beforeBody(PublishDestination to, boolean persistent, long bodyBytes) {
+        report().onBodyAnnounced(to.exchange(), Objects.requireNonNullElse(to.routingKey(), ""), persistent, bodyBytes);
     }
 
     boolean hasPublished() {
@@ -63,20 +96,19 @@ public final class InboundFlowControl {
         unreadBytes = retainedBytes;
         onBatchProcessed();
         if (connection.running()) {
-            connection.session().producers().checkInput();
+            report().onReadProcessed();
         }
     }
 
     /** Returns the size of the next read. A buffer should not be allocated further ahead of the bytes that arrive. */
     public int maxReadBytes() {
-        return connection.hasSession()
-                ? Math.min(MAX_READ_BYTES, connection.session().producers().maxReadBytes())
-                : MAX_HANDSHAKE_READ_BYTES;
+        int permitted = connection.hasSession() ? permit().readBytes() : 0;
+        return permitted == 0 ? MIN_READ_BYTES : Math.min(MAX_READ_BYTES, permitted);
     }
 
     /** Returns whether a decoder should pass on the parts of an incomplete frame, which could not leave memory. */
     public boolean isMemoryShort() {
-        return connection.running() && maxReadBytes() < MAX_READ_BYTES;
+        return connection.running() && permit().readBytes() != 0 && maxReadBytes() < MAX_READ_BYTES;
     }
 
     /** Registers an action that moves an incomplete body to the journal when memory for input is short. */
@@ -93,18 +125,15 @@ public final class InboundFlowControl {
         onBatchProcessed();
     }
 
-    /** Reports the buffered bytes, and pauses reading if the batch has congested other event loops. */
+    /** Reports the buffered bytes and the end of the batch. */
     void onBatchProcessed() {
         long delta = queuedBytes + partialBytes + unreadBytes - reportedBytes;
         if (delta != 0 && connection.hasSession()) {
             reportedBytes += delta; // first: the report may clear an alarm, which re-enters this method
             connection.session().producers().addBufferedBytes(delta);
         }
-        if (publishedSinceCheck && connection.running() && !pauses.has(WaitReason.CONGESTION)) {
-            publishedSinceCheck = false;
-            if (connection.session().producers().congested(caughtUp)) {
-                pauses.add(WaitReason.CONGESTION);
-            }
+        if (connection.running()) {
+            report().onBatchProcessed();
         }
     }
 
@@ -128,55 +157,11 @@ public final class InboundFlowControl {
                 .checkPublishAccess(to.exchange(), Objects.requireNonNullElse(to.routingKey(), ""));
     }
 
-    // ---- resource alarms
-
-    /** Describes the alarm that blocks this connection; empty if there is none. */
-    public String alarm() {
-        return alarm == null ? "" : alarm;
-    }
-
-    public boolean hasAlarm() {
-        return alarm != null;
-    }
-
-    void onAlarmRaised(String reason) {
-        alarm = reason;
-        updateBlocked();
-    }
-
-    void onAlarmCleared() {
-        alarm = null;
-        updateBlocked();
-    }
-
-    /** Describes the full address because of which reading is restricted; null if there is none. */
-    void setFullAddress(@Nullable String description) {
-        fullAddress = description;
-        updateBlocked();
-    }
-
-    private void updateBlocked() {
-        String reason = alarm != null && hasPublished ? alarm : fullJournal != null ? fullJournal : fullAddress;
-        if (blocked != (reason != null) && connection.running()) {
-            blocked = !blocked;
-            connection.onBlockedChanged(reason);
-        }
-    }
-
     // ---- unprocessed input
 
-    void onCommandQueued(int bytes) {
-        queuedBytes += bytes;
-        if (queuedBytes > queuedLimit()) {
-            pauses.add(WaitReason.PENDING_REQUESTS);
-        }
-    }
-
-    void onCommandDequeued(int bytes) {
-        queuedBytes -= bytes;
-        if (queuedBytes <= queuedLimit() / 2) {
-            pauses.remove(WaitReason.PENDING_REQUESTS);
-        }
+    void onCommandsQueued(int deltaBytes) {
+        queuedBytes += deltaBytes;
+        report().onCommandsQueued(deltaBytes);
     }
 
     /** Records the start (true) or the end of a body's wait for the journal, during which no input is processed. */
@@ -190,22 +175,12 @@ public final class InboundFlowControl {
         connection.loop().execute(() -> {
             if (journalWaits == 0 && pauses.has(WaitReason.JOURNAL_CAPACITY)) {
                 pauses.remove(WaitReason.JOURNAL_CAPACITY);
-                onJournalFull(null);
+                report().onUploadsResumed();
                 connection.resumeChannels();
                 onBatchProcessed();
                 connection.continueClose();
             }
         });
-    }
-
-    /** Tells the client why that wait may be long; null when it has ended. */
-    public void onJournalFull(@Nullable String reason) {
-        fullJournal = reason;
-        updateBlocked();
-    }
-
-    private long queuedLimit() {
-        return Math.min(connection.limits().maxParkedBytes(), connection.session().producers().fairShareBytes());
     }
 
     /** Returns the heap that incomplete messages use, in bytes. */

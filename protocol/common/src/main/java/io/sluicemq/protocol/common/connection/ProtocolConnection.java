@@ -8,6 +8,7 @@ import io.sluicemq.api.Completion;
 import io.sluicemq.api.consumer.Delivery;
 import io.sluicemq.api.message.ChunkedBody;
 import io.sluicemq.api.message.PortableMessage.Body;
+import io.sluicemq.api.producer.Permit;
 import io.sluicemq.api.session.BrokerSession;
 import io.sluicemq.api.session.ConnectionDetails;
 import io.sluicemq.api.session.SessionListener;
@@ -64,7 +65,6 @@ public abstract class ProtocolConnection implements ProtocolEngine, SessionListe
     private final IdleMonitor idle;
     private final ReadPauseTracker pauses;
     private final InboundFlowControl inbound;
-    private final ParkedPublishLimiter parkedPublishes;
     private final OutputScheduler output;
     private final ConnectionTurns turns;
     private final DeferredSettlementQueue lateSettlements;
@@ -77,6 +77,7 @@ public abstract class ProtocolConnection implements ProtocolEngine, SessionListe
     private int excusedWaits;
     private @Nullable BrokerSession session;
     private long sentBodyBytes;
+    private int parkedMessages;
     private int unreleasedChannels;
     private int pendingCleanups;
     private boolean loginDeferred;
@@ -104,7 +105,6 @@ public abstract class ProtocolConnection implements ProtocolEngine, SessionListe
         this.idle = new IdleMonitor(transport, this::sendHeartbeat, this::onSilence);
         this.pauses = new ReadPauseTracker(transport, this::onReadsPaused, idle::onRead);
         this.inbound = new InboundFlowControl(this, pauses);
-        this.parkedPublishes = new ParkedPublishLimiter(this, pauses);
         this.output = new OutputScheduler(transport);
         this.turns = new ConnectionTurns(this);
         this.framed = new FramedOutput(this);
@@ -238,8 +238,9 @@ public abstract class ProtocolConnection implements ProtocolEngine, SessionListe
         return inbound;
     }
 
-    public final ParkedPublishLimiter parkedPublishes() {
-        return parkedPublishes;
+    /** Returns whether a {@link ParkingProducer} has a publish that waits in the broker. */
+    public final boolean hasParkedPublishes() {
+        return parkedMessages > 0;
     }
 
     public final OutputScheduler output() {
@@ -306,6 +307,7 @@ public abstract class ProtocolConnection implements ProtocolEngine, SessionListe
         timeout.cancel();
         phase = Phase.RUNNING;
         log.onOpened();
+        inbound.onPermit(inbound.permit());
         if (drainTimeout != null) {
             connected.producers().deferBlockedPublishes(DEFERRAL_DELAY);
         }
@@ -331,8 +333,14 @@ public abstract class ProtocolConnection implements ProtocolEngine, SessionListe
         return unreleasedChannels;
     }
 
+    @Override
     public final boolean consumes() {
         return channels().stream().anyMatch(ProtocolChannel::consumes);
+    }
+
+    @Override
+    public final int producerCount() {
+        return channels().stream().mapToInt(ProtocolChannel::producerCount).sum();
     }
 
     // ---- input
@@ -358,35 +366,14 @@ public abstract class ProtocolConnection implements ProtocolEngine, SessionListe
     }
 
     @Override
-    public final void onInputWait(boolean waiting) {
-        if (waiting) {
-            pauses.add(WaitReason.INPUT_MEMORY);
-        } else {
-            pauses.remove(WaitReason.INPUT_MEMORY);
-        }
+    public final void onPermit(Permit permit) {
+        inbound.onPermit(permit);
     }
 
     /** Returns whether the next frame may be processed. It pauses reading if the connection has used up its turn. */
     public final boolean canRead() {
         turns.check();
         return !pauses.any() && phase != Phase.CLOSED;
-    }
-
-    @Override
-    public final void onResourceAlarm(String reason) {
-        inbound.onAlarmRaised(reason);
-    }
-
-    @Override
-    public final void onResourceAlarmCleared() {
-        inbound.onAlarmCleared();
-        parkedPublishes.onAlarmChanged();
-        resumeChannels();
-    }
-
-    @Override
-    public final void onResourceAlarmChanged() {
-        parkedPublishes.onAlarmChanged();
     }
 
     @Override
@@ -505,7 +492,6 @@ public abstract class ProtocolConnection implements ProtocolEngine, SessionListe
             enter(Phase.CLOSING_BY_BROKER);
             timeout = loop.scheduleTimeout(limits.closeTimeout().toNanos(), this::onCloseTimeout);
             pauses.end(true);
-            parkedPublishes.end();
             release();
         }
     }
@@ -524,7 +510,7 @@ public abstract class ProtocolConnection implements ProtocolEngine, SessionListe
             return false;
         }
         drainTimeout = loop.schedule(MAX_DRAIN_NANOS, this::abort);
-        muted = !parkedPublishes.isEmpty() || framed.isHeld();
+        muted = hasParkedPublishes() || framed.isHeld();
         output.stop(); // a delivery that needs no acknowledgement would be lost
         if (framed.isHeld()) {
             framed.discard();
@@ -543,9 +529,13 @@ public abstract class ProtocolConnection implements ProtocolEngine, SessionListe
         }
     }
 
-    /** A client that has only half-closed its socket must not receive a confirm for a message beyond a limit. */
-    final void onPublishParked() {
-        muted |= drainTimeout != null;
+    final void onParkedChanged(int deltaMessages) {
+        parkedMessages += deltaMessages;
+        // A client that has only half-closed its socket must not receive a confirm for a message beyond a limit.
+        muted |= deltaMessages > 0 && drainTimeout != null;
+        if (parkedMessages == 0) {
+            continueCloseLater();
+        }
     }
 
     /** Handles the peer's close. Its blocked publishes and incomplete commands finish first. */
@@ -558,7 +548,7 @@ public abstract class ProtocolConnection implements ProtocolEngine, SessionListe
 
     /** Continues the peer's close, if there is one. Call when {@link #hasIncompleteCommands} may have changed. */
     public final void continueClose() {
-        if (phase == Phase.CLOSING_BY_PEER && !hasIncompleteCommands() && parkedPublishes.isEmpty()
+        if (phase == Phase.CLOSING_BY_PEER && !hasIncompleteCommands() && !hasParkedPublishes()
                 && !pauses.has(WaitReason.JOURNAL_CAPACITY) && !pauses.has(WaitReason.YIELDING)) {
             release();
         }
@@ -620,7 +610,6 @@ public abstract class ProtocolConnection implements ProtocolEngine, SessionListe
 
     private void markClosed() {
         pauses.end(false);
-        parkedPublishes.end();
         idle.stop();
         if (drainTimeout != null) {
             drainTimeout.cancel();

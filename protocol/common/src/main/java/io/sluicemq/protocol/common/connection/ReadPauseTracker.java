@@ -8,6 +8,9 @@ import io.sluicemq.base.LoopOwned;
 @LoopOwned
 public final class ReadPauseTracker {
 
+    /** The bit for a permit that allows no read. The broker knows its reasons. */
+    private static final int PERMIT = Integer.MIN_VALUE;
+
     private final TransportConnection transport;
     private final Runnable onPaused;
     private final Runnable onResumed;
@@ -30,19 +33,26 @@ public final class ReadPauseTracker {
 
     /** Sets a reason. Calls do not nest: one {@link #remove} clears it. */
     public void add(WaitReason reason) {
-        if (ended) {
-            return;
-        }
-        if (reasons == 0) {
-            transport.pauseReading();
-            onPaused.run();
-        }
-        reasons |= 1 << reason.ordinal();
+        set(1 << reason.ordinal(), true);
     }
 
     public void remove(WaitReason reason) {
-        if (has(reason)) {
-            reasons &= ~(1 << reason.ordinal());
+        set(1 << reason.ordinal(), false);
+    }
+
+    void setByPermit(boolean paused) {
+        set(PERMIT, paused);
+    }
+
+    private void set(int bit, boolean paused) {
+        if (paused && !ended) {
+            if (reasons == 0) {
+                transport.pauseReading();
+                onPaused.run();
+            }
+            reasons |= bit;
+        } else if ((reasons & bit) != 0) {
+            reasons &= ~bit;
             if (reasons == 0) {
                 resume();
             }

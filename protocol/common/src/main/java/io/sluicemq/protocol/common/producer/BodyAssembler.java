@@ -13,7 +13,6 @@ import io.sluicemq.protocol.common.connection.ProtocolConnection;
 import java.nio.ByteBuffer;
 import java.util.ArrayDeque;
 import java.util.Arrays;
-import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -50,7 +49,6 @@ public final class BodyAssembler {
     /** Moving fewer bytes to the journal would save no memory. */
     private static final int MIN_SPILL_BYTES = 2048;
 
-    private static final long MAX_WAIT_WITH_OTHER_TRAFFIC_NANOS = TimeUnit.SECONDS.toNanos(5);
     private static final byte[] NO_BYTES = {};
 
     private final ProtocolConnection connection;
@@ -162,8 +160,9 @@ public final class BodyAssembler {
 
             @Override
             public void onJournalFull(String reason) {
-                if (waiting) {
-                    awaitDiskSpace(reason);
+                if (waiting && diskTimeout == null) {
+                    diskTimeout = connection.inbound().report()
+                            .onUploadBlocked(reason, () -> fail("cannot store the message body: " + reason));
                 }
             }
 
@@ -187,15 +186,6 @@ public final class BodyAssembler {
                 diskTimeout = null;
             }
             connection.inbound().onJournalWaitChanged(value);
-        }
-    }
-
-    /** Other producers, and the acknowledgements that would free the disk, must not wait behind the body forever. */
-    private void awaitDiskSpace(String reason) {
-        connection.inbound().onJournalFull(reason);
-        if (diskTimeout == null && connection.parkedPublishes().hasOtherTraffic()) {
-            diskTimeout = connection.loop().schedule(
-                    MAX_WAIT_WITH_OTHER_TRAFFIC_NANOS, () -> fail("cannot store the message body: " + reason));
         }
     }
 

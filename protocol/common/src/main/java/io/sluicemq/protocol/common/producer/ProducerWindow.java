@@ -1,7 +1,8 @@
 package io.sluicemq.protocol.common.producer;
 
-import io.sluicemq.api.producer.Producer;
+import io.sluicemq.api.producer.ClientProducer;
 import io.sluicemq.api.producer.ProducerCredits;
+import io.sluicemq.api.session.WaitReason;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.protocol.common.connection.ProtocolConnection;
 import org.jspecify.annotations.Nullable;
@@ -33,9 +34,9 @@ public abstract class ProducerWindow {
         this.windowMessages = windowMessages;
     }
 
-    public abstract Producer producer();
+    public abstract ClientProducer producer();
 
-    /** Returns false while the producer is closed or throttled. Call {@link #replenish} when that ends. */
+    /** Returns false while the producer is closed. */
     protected abstract boolean canGrant();
 
     /** Sends a change of {@link #remaining}: a grant if positive, a revocation if negative. */
@@ -73,22 +74,19 @@ public abstract class ProducerWindow {
         return credit == 0 && credits != null && credits.isRequestPending();
     }
 
-    /** A producer without a fixed destination keeps its credit while the broker can park what the alarm blocks. */
     private boolean isBlockedByAlarm() {
-        return connection.inbound().hasAlarm() && (credits == null
-                ? producer().chargedBytes() > connection.session().producers().fairShareBytes()
-                : credits.isBlockedByAlarm());
+        return producer().stopReason() == WaitReason.ALARM
+                || (credits != null && connection.inbound().hasAlarm() && credits.isBlockedByAlarm());
     }
 
-    /** While the message size is unknown, more than one credit could overrun the address or memory limit. */
-    private boolean isProbing() {
-        return !estimated && ((credits != null && credits.isLimited())
-                || connection.session().producers().isResourceAlarmActive());
+    /** While the message size is unknown, more than one credit could overrun a limit. */
+    private int initialCredit() {
+        return credits != null && credits.isLimited() ? 1 : connection.inbound().permit().initialCredit();
     }
 
-    /** Tops up the credit if possible. Call after each publish, and when parked publishes or alarms change. */
+    /** Tops up the credit if possible. Call after each publish, and when parked publishes or the permit change. */
     public final void replenish() {
-        if (!canGrant()) {
+        if (!canGrant() || producer().stopReason() == WaitReason.THROTTLED) {
             return;
         }
         if (isBlockedByAlarm()) {
@@ -99,7 +97,7 @@ public abstract class ProducerWindow {
             }
         }
         int target = Math.max(1, Math.min(windowMessages, windowBytes / Math.max(1, estimateBytes)));
-        int wanted = Math.min(creditToGrant(target), isProbing() ? 1 - credit : Integer.MAX_VALUE);
+        int wanted = Math.min(creditToGrant(target), estimated ? Integer.MAX_VALUE : initialCredit() - credit);
         if (wanted <= 0) {
             return;
         }

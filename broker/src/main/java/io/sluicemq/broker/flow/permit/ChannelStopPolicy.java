@@ -1,4 +1,4 @@
-package io.sluicemq.protocol.common.connection;
+package io.sluicemq.broker.flow.permit;
 
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.topology.PublishDestination;
@@ -51,7 +51,7 @@ final class ChannelStopPolicy {
 
     private final Destinations destinations = new Destinations();
     private final Loop loop;
-    private final Set<ParkingProducer> blocked;
+    private final Set<ProducerPermit> blocked;
     private final Runnable onChanged;
 
     /** The parked bytes at the end of the allowance; 0 before, and once half of them have been admitted. */
@@ -64,19 +64,19 @@ final class ChannelStopPolicy {
      * @param blocked a view of the channels that have parked publishes
      * @param onChanged must apply {@link #mayStop} to all of them
      */
-    ChannelStopPolicy(Loop loop, Set<ParkingProducer> blocked, Runnable onChanged) {
+    ChannelStopPolicy(Loop loop, Set<ProducerPermit> blocked, Runnable onChanged) {
         this.loop = loop;
         this.blocked = blocked;
         this.onChanged = onChanged;
     }
 
-    boolean mayStop(ParkingProducer channel) {
-        return !destinations.several || (exhaustedAtBytes > 0 && !channel.destinations.several)
+    boolean mayStop(ProducerPermit channel) {
+        return !destinations.several || (exhaustedAtBytes > 0 && !channel.destinations().several)
                 || (survey != null && survey.stopped.contains(channel) && channel != survey.probed);
     }
 
-    void onPublish(ParkingProducer channel, Message message) {
-        channel.destinations.add(message);
+    void onPublish(ProducerPermit channel, Message message) {
+        channel.destinations().add(message);
         if (!destinations.several) {
             destinations.add(message);
             if (destinations.several) {
@@ -86,19 +86,19 @@ final class ChannelStopPolicy {
     }
 
     /** Records that a publish has reached other queues than the blocked ones, possibly because of its headers. */
-    void onOvertaken(ParkingProducer channel) {
-        channel.destinations.several = true;
+    void onOvertaken(ProducerPermit channel) {
+        channel.destinations().several = true;
         if (!destinations.several) {
             destinations.several = true;
             onChanged.run();
         }
     }
 
-    void onParked(ParkingProducer channel, long parkedBytes, boolean allowanceEnded) {
+    void onParked(ProducerPermit channel, long parkedBytes, boolean allowanceEnded) {
         if (exhaustedAtBytes == 0 && allowanceEnded) {
             exhaustedAtBytes = parkedBytes;
         }
-        if (exhaustedAtBytes > 0 && channel.destinations.several && (survey == null || survey.countMissed(channel))) {
+        if (exhaustedAtBytes > 0 && channel.destinations().several && (survey == null || survey.countMissed(channel))) {
             endSurvey();
             survey = new Survey();
             onChanged.run();
@@ -106,7 +106,7 @@ final class ChannelStopPolicy {
         }
     }
 
-    void afterPublish(ParkingProducer channel, boolean parked) {
+    void afterPublish(ProducerPermit channel, boolean parked) {
         if (survey != null && channel == survey.probed) {
             survey.endProbe(parked);
         }
@@ -135,18 +135,19 @@ final class ChannelStopPolicy {
     }
 
     private final class Survey {
-        final Queue<ParkingProducer> remaining =
-                new ArrayDeque<>(blocked.stream().filter(each -> each.isOpen() && each.destinations.several).toList());
-        final Set<ParkingProducer> stopped = new HashSet<>(remaining);
-        final Set<ParkingProducer> withBlockedThread = new HashSet<>();
+        final Queue<ProducerPermit> remaining =
+                new ArrayDeque<>(
+                        blocked.stream().filter(each -> each.isOpen() && each.destinations().several).toList());
+        final Set<ProducerPermit> stopped = new HashSet<>(remaining);
+        final Set<ProducerPermit> withBlockedThread = new HashSet<>();
         @Nullable
-        ParkingProducer probed;
+        ProducerPermit probed;
         Loop.Timer timer = () -> {};
         boolean complete;
         int missedPublishes;
 
         /** Counts a blocked publish, and returns whether it calls for a new survey. */
-        boolean countMissed(ParkingProducer channel) {
+        boolean countMissed(ProducerPermit channel) {
             return !stopped.contains(channel) && (!complete || ++missedPublishes > MAX_MISSED_PUBLISHES);
         }
 

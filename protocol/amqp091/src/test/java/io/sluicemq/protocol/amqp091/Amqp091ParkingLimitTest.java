@@ -9,6 +9,7 @@ import ch.qos.logback.classic.Level;
 import ch.qos.logback.classic.Logger;
 import ch.qos.logback.classic.spi.ILoggingEvent;
 import ch.qos.logback.core.read.ListAppender;
+import io.sluicemq.broker.flow.permit.ConnectionPermit;
 import io.sluicemq.protocol.amqp091.BlockedTestPublisher.Kind;
 import io.sluicemq.protocol.amqp091.codec.MethodId;
 import io.sluicemq.protocol.amqp091.codec.RawFrames;
@@ -20,7 +21,7 @@ import org.junit.jupiter.params.provider.EnumSource;
 import org.slf4j.LoggerFactory;
 
 /** Handling of clients that keep publishing to a full address. */
-class ParkedPublishLimiterTest {
+class Amqp091ParkingLimitTest {
 
     private static final String CLOSED_506 = "closed, 506 RESOURCE_ERROR - " + TEXT
             + ", and the limit on blocked publishes is exceeded on ";
@@ -99,15 +100,15 @@ class ParkedPublishLimiterTest {
     @Test
     void shouldNotifyOnceForOverlappingCauses() {
         client.publish(1, ALLOWED + 1);
-        client.loop.run(() -> client.broker.events.onResourceAlarm("memory"));
+        client.loop.run(() -> client.broker.permit.onAlarmChanged("memory"));
         assertThat(client.notifications()).containsExactly("blocked: " + TEXT);
         client.broker.storeAll();
         assertThat(client.notifications()).isEmpty();
-        client.loop.run(() -> client.broker.events.onResourceAlarmCleared());
+        client.loop.run(() -> client.broker.permit.onAlarmChanged(null));
         assertThat(client.notifications()).containsExactly("unblocked");
 
-        client.loop.run(() -> client.broker.events.onResourceAlarm("memory"));
-        client.loop.run(() -> client.broker.events.onResourceAlarmCleared());
+        client.loop.run(() -> client.broker.permit.onAlarmChanged("memory"));
+        client.loop.run(() -> client.broker.permit.onAlarmChanged(null));
         assertThat(client.notifications()).containsExactly("blocked: memory", "unblocked");
     }
 
@@ -377,7 +378,7 @@ class ParkedPublishLimiterTest {
 
     @Test
     void shouldLogOneLineThatNamesConnectionAddressAndLimit() {
-        Logger logger = (Logger) LoggerFactory.getLogger(Amqp091Connection.class);
+        Logger logger = (Logger) LoggerFactory.getLogger(ConnectionPermit.class);
         ListAppender<ILoggingEvent> lines = new ListAppender<>();
         lines.start();
         logger.addAppender(lines);

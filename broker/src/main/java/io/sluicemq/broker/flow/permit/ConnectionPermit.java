@@ -1,0 +1,558 @@
+package io.sluicemq.broker.flow.permit;
+
+import static java.util.Objects.requireNonNull;
+
+import io.sluicemq.api.BrokerError;
+import io.sluicemq.api.message.Message;
+import io.sluicemq.api.producer.BlockedReason;
+import io.sluicemq.api.producer.ClientProducer;
+import io.sluicemq.api.producer.InputReport;
+import io.sluicemq.api.producer.Permit;
+import io.sluicemq.api.producer.Producer;
+import io.sluicemq.api.producer.UncooperativeProducerAction;
+import io.sluicemq.api.session.SessionListener;
+import io.sluicemq.api.session.Wait;
+import io.sluicemq.api.session.WaitReason;
+import io.sluicemq.base.LogEvent;
+import io.sluicemq.base.LogRateLimiter;
+import io.sluicemq.base.Loop;
+import io.sluicemq.base.LoopOwned;
+import java.util.ArrayList;
+import java.util.LinkedHashMap;
+import java.util.LinkedHashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.concurrent.TimeUnit;
+import java.util.function.BooleanSupplier;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Computes the {@link Permit} of one connection, and passes each change to its protocol.
+ *
+ * <p>Reading pauses when one kind of input exceeds {@link #limitBytes}: parked publishes, queued commands, or what an
+ * alarm cannot park. It also pauses while the event loops are congested, while the connection waits for a turn of the
+ * budget for input, and to throttle a lone producer that cannot be stopped otherwise.
+ *
+ * <p>A pause for parked publishes is interrupted by slices, which keep acknowledgements, heartbeats and other channels
+ * working. A slice ends only when more publishes are parked. The address's settings can close the largest channel
+ * instead, or reject further publishes if the pause would delay {@linkplain #hasOtherTraffic other traffic}.
+ *
+ * <p>Invariant: at most four times the limit plus two messages is parked.
+ */
+@LoopOwned
+public final class ConnectionPermit implements Permit, InputReport {
+
+    /** The state of the broker's resources as it concerns one session. */
+    public interface Session {
+
+        /** Returns the budget for input, divided among the connections of the event loop. */
+        long fairShareBytes();
+
+        /** Returns the whole budget of the event loop while memory is plentiful, and otherwise the fair share. */
+        long parkingLimitBytes();
+
+        /** Returns the size of a read while memory is short or the event loops are congested. */
+        int maxReadBytes();
+
+        /** Applies the budget for input, which may call {@link ConnectionPermit#onInputWait}. */
+        void checkInput();
+
+        /** Returns whether the event loops or the journal are behind. If so, {@code resume} runs once afterwards. */
+        boolean congested(Runnable resume);
+
+        boolean isResourceAlarmActive();
+
+        /** Returns whether an alarm applies to a destination, and if so calls {@link ConnectionPermit#onAlarmChanged}. */
+        boolean isUnderAlarm(String exchange, String routingKey, boolean persistent);
+
+        boolean isLatestPublishUnderAlarm();
+
+        boolean canParkOnDisk(long bodyBytes);
+
+        /** Returns whether the rest of the disk allowance is needed for what is in flight when a producer is stopped. */
+        boolean isDiskAllowanceLow();
+
+        long transactionBytes();
+
+        /** Returns whether an alarm is active and {@link #transactionBytes} must not grow further. */
+        boolean transactionsExceedShare();
+
+        /** Names what has to change for a wait to end. */
+        String holderOf(WaitReason reason);
+    }
+
+    private static final Logger LOG = LoggerFactory.getLogger(ConnectionPermit.class);
+
+    /** Covers what is in flight when a client is stopped, because it is normally larger than the socket buffers. */
+    static final long LARGE_WINDOW_BYTES = 8L << 20;
+    private static final long SMALL_WINDOW_BYTES = 256 << 10;
+
+    /** The bytes that may be parked during one slice. */
+    private static final long SLICE_BYTES = 32 * 1024;
+    private static final int HARD_LIMIT_FACTOR = 4;
+    private static final long SLICE_PAUSE_NANOS = TimeUnit.MILLISECONDS.toNanos(500);
+    /** Shorter for a connection that also consumes, because its acknowledgements may free the capacity. */
+    private static final long CONSUMERS_SLICE_PAUSE_NANOS = TimeUnit.MILLISECONDS.toNanos(50);
+    /** The first pause of a connection with other traffic. If capacity returns meanwhile, no publish is rejected. */
+    private static final long GRACE_NANOS = TimeUnit.SECONDS.toNanos(1);
+    private static final long MAX_UPLOAD_WAIT_NANOS = TimeUnit.SECONDS.toNanos(5);
+
+    private final Loop loop;
+    private final Session session;
+    private final SessionListener listener;
+    private final LogRateLimiter logLimiter;
+    private final ChannelStopPolicy stops;
+    private final Runnable caughtUp = () -> setPaused(WaitReason.CONGESTION, false);
+    /** The reasons for which reading pauses, each with the time at which it began. */
+    private final Map<WaitReason, Long> pauses = new LinkedHashMap<>(0);
+    /** The producers whose parked publishes count as {@link #parkedBytes}. */
+    private final Set<ProducerPermit> parking = new LinkedHashSet<>(0);
+    /** The other producers with parked publishes. Their credit stops them without a read pause. */
+    private final Set<ProducerPermit> parkingOnCredit = new LinkedHashSet<>(0);
+
+    private long parkedBytes;
+    private long queuedBytes;
+    /** The bytes that the broker has accepted in spite of the current alarm. */
+    private long acceptedBytes;
+
+    // These three describe the time since no publish was parked.
+    private boolean stoppable;
+    private boolean usesDisk;
+    private boolean otherTraffic;
+
+    /** Whether the parked publishes exceed half of the limit, and whether they have reached it. */
+    private boolean nearLimit;
+    private boolean full;
+    /** Describes the address for which the parked publishes have exceeded the limit; null while reading is normal. */
+    private @Nullable String fullAddress;
+    private long hardLimit;
+    private long sliceLeft;
+    private Loop.@Nullable Timer nextSlice;
+
+    private @Nullable String alarm;
+    /** The condition under which reading stays paused for the alarm; null if it is not. */
+    private @Nullable BooleanSupplier alarmPause;
+    private @Nullable String fullJournal;
+    private int throttledProducers;
+    private long throttledSinceNanos;
+    private boolean hasPublished;
+    private boolean publishedSinceCheck;
+    private boolean closed;
+
+    /** @param logLimiter shared by the connections of an event loop */
+    public ConnectionPermit(Loop loop, Session session, SessionListener listener, LogRateLimiter logLimiter) {
+        this.loop = loop;
+        this.session = session;
+        this.listener = listener;
+        this.logLimiter = logLimiter;
+        this.stops = new ChannelStopPolicy(loop, parking, this::updateProducers);
+    }
+
+    /**
+     * The one limit on a connection's input: the smaller of its window and its share of the budget for input.
+     *
+     * @param canStop whether the input comes from a producer that the broker can stop
+     */
+    long limitBytes(boolean canStop) {
+        return Math.min(canStop || usesDisk ? LARGE_WINDOW_BYTES : SMALL_WINDOW_BYTES,
+                usesDisk ? session.parkingLimitBytes() : session.fairShareBytes());
+    }
+
+    private long limitBytes() {
+        return limitBytes(stoppable);
+    }
+
+    // ---- the permit
+
+    @Override
+    public int readBytes() {
+        return pauses.isEmpty() ? session.maxReadBytes() : 0;
+    }
+
+    /** During an alarm, several messages of unknown size could exhaust the reserve. */
+    @Override
+    public int initialCredit() {
+        return session.isResourceAlarmActive() ? 1 : Integer.MAX_VALUE;
+    }
+
+    @Override
+    public @Nullable String blockedNotice() {
+        return alarm != null && hasPublished ? alarm : fullJournal != null ? fullJournal : fullAddress;
+    }
+
+    @Override
+    public @Nullable String alarm() {
+        return alarm;
+    }
+
+    @Override
+    public List<Wait> waits() {
+        List<Wait> waits = new ArrayList<>();
+        pauses.forEach((reason, since) -> waits.add(new Wait(reason, session.holderOf(reason), since)));
+        if (throttledProducers > 0 && !pauses.containsKey(WaitReason.THROTTLED)) {
+            waits.add(new Wait(WaitReason.THROTTLED, session.holderOf(WaitReason.THROTTLED), throttledSinceNanos));
+        }
+        return waits;
+    }
+
+    void setPaused(WaitReason reason, boolean paused) {
+        if (paused ? pauses.putIfAbsent(reason, loop.nanoTime()) == null : pauses.remove(reason) != null) {
+            push();
+        }
+    }
+
+    /** Passes the permit to the protocol, which may process further input before this returns. */
+    public void push() {
+        if (!closed) {
+            listener.onPermit(this);
+        }
+    }
+
+    /** Stops tracking when the connection closes and its parked publishes are dropped. */
+    public void close() {
+        closed = true;
+        stops.endSurvey();
+        cancelSlice();
+    }
+
+    // ---- input
+
+    @Override
+    public void onPublished() {
+        publishedSinceCheck = true;
+        if (!hasPublished) {
+            hasPublished = true;
+            push();
+        }
+    }
+
+    @Override
+    public void onBatchProcessed() {
+        if (publishedSinceCheck && !pauses.containsKey(WaitReason.CONGESTION)) {
+            publishedSinceCheck = false;
+            if (session.congested(caughtUp)) {
+                setPaused(WaitReason.CONGESTION, true);
+            }
+        }
+    }
+
+    @Override
+    public void onReadProcessed() {
+        session.checkInput();
+    }
+
+    /** Pauses reading (true) until the budget for input gives this connection a turn, or continues. */
+    public void onInputWait(boolean waiting) {
+        setPaused(WaitReason.INPUT_MEMORY, waiting);
+    }
+
+    @Override
+    public void onCommandsQueued(long deltaBytes) {
+        queuedBytes += deltaBytes;
+        if (deltaBytes > 0 ? queuedBytes > limitBytes() : queuedBytes <= limitBytes() / 2) {
+            setPaused(WaitReason.PENDING_REQUESTS, deltaBytes > 0);
+        }
+    }
+
+    /** Other producers, and the acknowledgements that would free the disk, must not wait behind the body forever. */
+    @Override
+    public Loop.@Nullable Timer onUploadBlocked(String reason, Runnable discard) {
+        fullJournal = reason;
+        push();
+        return hasOtherTraffic() ? loop.schedule(MAX_UPLOAD_WAIT_NANOS, discard) : null;
+    }
+
+    @Override
+    public void onUploadsResumed() {
+        fullJournal = null;
+        push();
+    }
+
+    /** Returns whether a read pause would delay a consumer, or a producer or a destination that is not blocked. */
+    private boolean hasOtherTraffic() {
+        return otherTraffic || listener.consumes()
+                || listener.producerCount() > Math.max(1, parking.stream().filter(ProducerPermit::isOpen).count());
+    }
+
+    // ---- producers
+
+    @Override
+    public ClientProducer.Control register(ClientProducer producer) {
+        return new ProducerPermit(this, producer);
+    }
+
+    ChannelStopPolicy stops() {
+        return stops;
+    }
+
+    private void updateProducers() {
+        parking.forEach(ProducerPermit::update);
+    }
+
+    boolean isNearLimit() {
+        return nearLimit;
+    }
+
+    boolean hasCapacity() {
+        return parkedBytes < limitBytes();
+    }
+
+    /** Returns whether a blocked channel that may be part of a pool can be stopped. Near a read pause, all can. */
+    boolean mayStop(ProducerPermit channel) {
+        return stops.mayStop(channel) || parkedBytes > limitBytes() - limitBytes() / 8;
+    }
+
+    /** Records that a publish has overtaken the parked publishes of its producer. */
+    void onOvertaken(ProducerPermit producer) {
+        otherTraffic = true;
+        stops.onOvertaken(producer);
+    }
+
+    void onThrottleChanged(boolean throttled) {
+        throttledSinceNanos = throttledProducers == 0 ? loop.nanoTime() : throttledSinceNanos;
+        throttledProducers += throttled ? 1 : -1;
+    }
+
+    // ---- parked publishes
+
+    void onParkedChanged(ProducerPermit producer, long deltaBytes, boolean added) {
+        if (closed) {
+            return;
+        }
+        Set<ProducerPermit> group = producer.hasCredit() ? parkingOnCredit : parking;
+        if (added) {
+            group.add(producer);
+        } else if (producer.client().parkedMessages() == 0) {
+            group.remove(producer);
+        }
+        if (producer.hasCredit()) {
+            producer.update();
+            return;
+        }
+        parkedBytes += deltaBytes;
+        if (added) {
+            onParked(producer, deltaBytes);
+        } else {
+            onUnparked(producer);
+        }
+    }
+
+    private void onParked(ProducerPermit producer, long addedBytes) {
+        ClientProducer client = producer.client();
+        usesDisk |= client.chargedBytes() < client.parkedBytes();
+        stoppable |= producer.supportsFlow();
+        long limit = limitBytes();
+        full = parkedBytes >= limit;
+        if (producer.mayBePooled()) {
+            stops.onParked(producer, parkedBytes, parkedBytes > limit / 2 || session.isDiskAllowanceLow());
+        }
+        if (!nearLimit && parkedBytes > limit / 2) {
+            nearLimit = true;
+            updateProducers();
+        } else {
+            producer.update();
+        }
+        BlockedReason reason = requireNonNull(client.blockedReason());
+        if (reason.closesChannel() && parkedBytes > limit) {
+            closeLargestProducer(limit);
+        }
+        if (fullAddress == null && parkedBytes > (reason.closesChannel() ? limit * HARD_LIMIT_FACTOR : limit)) {
+            hardLimit = reason.closesChannel() ? parkedBytes : parkedBytes + (HARD_LIMIT_FACTOR - 1) * limit;
+            if (producer.mayRejectExcess() && rejects(reason)) {
+                nextSlice = loop.schedule(GRACE_NANOS, this::readSlice);
+            }
+            fullAddress = describe(reason);
+            stopReading();
+            log(LogEvent.PRODUCER_READS_PAUSED, "Paused reading because of", client);
+        } else if (fullAddress != null && !pauses.containsKey(WaitReason.FULL_ADDRESS)) {
+            sliceLeft -= addedBytes;
+            if (sliceLeft <= 0) {
+                stopReading();
+            }
+        }
+    }
+
+    private void onUnparked(ProducerPermit producer) {
+        stops.onUnparked(parkedBytes);
+        if (parkedBytes <= limitBytes() / 2) {
+            nearLimit = false;
+            if (fullAddress != null) {
+                cancelSlice();
+                fullAddress = null;
+                pauses.remove(WaitReason.FULL_ADDRESS);
+                push();
+            }
+        } else if (pauses.containsKey(WaitReason.FULL_ADDRESS)) {
+            scheduleSlice();
+        }
+        producer.update();
+        if (full && hasCapacity()) {
+            full = false;
+            updateProducers(); // a channel whose stop has timed out may now be allowed one more publish
+        }
+        if (parking.isEmpty()) {
+            stoppable = false;
+            usesDisk = false;
+            otherTraffic = false;
+        }
+    }
+
+    private void stopReading() {
+        setPaused(WaitReason.FULL_ADDRESS, true);
+        scheduleSlice();
+    }
+
+    private void scheduleSlice() {
+        if (nextSlice == null && parkedBytes < hardLimit && !closed) {
+            nextSlice = loop.schedule(
+                    listener.consumes() ? CONSUMERS_SLICE_PAUSE_NANOS : SLICE_PAUSE_NANOS, this::readSlice);
+        }
+    }
+
+    private void readSlice() {
+        nextSlice = null;
+        sliceLeft = Math.min(SLICE_BYTES, hardLimit - parkedBytes);
+        setPaused(WaitReason.FULL_ADDRESS, false);
+    }
+
+    private void cancelSlice() {
+        if (nextSlice != null) {
+            nextSlice.cancel();
+            nextSlice = null;
+        }
+    }
+
+    // ---- alternatives to a read pause
+
+    /** Returns whether to discard a message that would wait, because a pause would stop the client's other topics. */
+    public boolean dropsIfBlocked(Producer producer, Message message) {
+        return nearLimit && producer instanceof ClientProducer client && client.isExpendable(message);
+    }
+
+    /** Returns whether the connection is over its limit, and this producer cannot be stopped. */
+    public boolean exceedsParkingLimit(Producer producer) {
+        return fullAddress != null && producer instanceof ClientProducer client
+                && ((ProducerPermit) client.control()).mayRejectExcess();
+    }
+
+    /** Returns the error for such a producer's publish that would wait behind a parked one, or null to park it too. */
+    public @Nullable BrokerError refuseParking(Producer producer) {
+        BlockedReason reason = requireNonNull(producer.blockedReason());
+        if (!rejects(reason)) {
+            return null;
+        }
+        otherTraffic = true;
+        log(LogEvent.PRODUCER_CLOSED, "Rejected a publish of", producer);
+        return limitError(reason);
+    }
+
+    private boolean rejects(BlockedReason reason) {
+        return reason.action() == UncooperativeProducerAction.REJECT && hasOtherTraffic();
+    }
+
+    /** Publishes left by closed channels stay parked, but must not cause another channel to be closed. */
+    private void closeLargestProducer(long limit) {
+        ClientProducer largest = null;
+        long openBytes = 0;
+        for (ProducerPermit each : parking) {
+            ClientProducer client = each.client();
+            if (client.isOpen()) {
+                openBytes += client.chargedBytes();
+                if (requireNonNull(client.blockedReason()).closesChannel()
+                        && (largest == null || client.chargedBytes() > largest.chargedBytes())) {
+                    largest = client;
+                }
+            }
+        }
+        if (largest != null && openBytes > limit) {
+            log(LogEvent.PRODUCER_CLOSED, "Closed", largest);
+            largest.close(limitError(requireNonNull(largest.blockedReason())));
+        }
+    }
+
+    private static BrokerError limitError(BlockedReason reason) {
+        String text = reason.limit() + ", and the limit on blocked publishes is exceeded";
+        return reason.isAlarm()
+                ? new BrokerError.Unavailable(text)
+                : new BrokerError.AddressFull(reason.address(), reason.virtualHost(), text);
+    }
+
+    private void log(LogEvent event, String action, Producer producer) {
+        if (producer.blockedReason() instanceof BlockedReason reason) {
+            event.log(LOG, logLimiter, loop.nanoTime(), "{}: {} blocked {}: {}, and the client keeps publishing;"
+                    + " {} bytes on this connection are waiting for capacity", session, action, producer.description(),
+                    describe(reason), parkedBytes);
+        }
+    }
+
+    private static String describe(BlockedReason reason) {
+        return reason.isAlarm()
+                ? reason.limit()
+                : "address '" + reason.address() + "' in vhost '" + reason.virtualHost() + "' is full: "
+                        + reason.limit();
+    }
+
+    // ---- resource alarms
+
+    /** Call whenever the alarms may apply to other publishes than before; with null if none applies to the session. */
+    public void onAlarmChanged(@Nullable String reason) {
+        alarm = reason == null || alarm == null ? reason : alarm;
+        if (reason == null || (alarmPause != null && !alarmPause.getAsBoolean())) {
+            alarmPause = null;
+            acceptedBytes = 0;
+            pauses.remove(WaitReason.ALARM);
+        }
+        List.copyOf(parkingOnCredit).forEach(ProducerPermit::update);
+        push();
+    }
+
+    /**
+     * Pauses reading if an alarm would keep a body of this size in memory beyond the limit. Otherwise each blocked
+     * connection would exceed its limit by a message. Other traffic must not wait, so a shared connection continues.
+     */
+    @Override
+    public void onBodyAnnounced(String exchange, String routingKey, boolean persistent, long bodyBytes) {
+        if (session.isResourceAlarmActive()) {
+            pauseWhile(() -> bodyBytes > limitBytes() - parkedBytes - session.transactionBytes()
+                    && !session.canParkOnDisk(bodyBytes) && !hasOtherTraffic()
+                    && session.isUnderAlarm(exchange, routingKey, persistent));
+        }
+    }
+
+    /** Counts what the broker cannot park: a message for which the client had credit, or an uncommitted one. */
+    void onPublishedDuringAlarm(ProducerPermit producer, Message message, boolean uncommitted, long newParkedBytes) {
+        long creditBytes = producer.client().creditBytes();
+        if (producer.client().credit() != null || listener.requestsTimeOut()) {
+            accept(producer, message.sizeBytes(), creditBytes, session::isLatestPublishUnderAlarm);
+        } else if (uncommitted) {
+            onBodyAnnounced(message.exchange(), message.routingKey(), message.durable(), 0);
+            accept(producer, message.sizeBytes(), 0, session::transactionsExceedShare);
+        } else if (producer.hasCredit()) {
+            // Credit counts messages, so it does not bound their bytes.
+            accept(producer, newParkedBytes, creditBytes, session::isLatestPublishUnderAlarm);
+            producer.update();
+        }
+    }
+
+    /** The acknowledgements of a consumer may end the alarm, so the messages in flight ahead of them are read too. */
+    private void accept(ProducerPermit producer, long sizeBytes, long inFlightBytes, BooleanSupplier applies) {
+        if (applies.getAsBoolean()) {
+            acceptedBytes += sizeBytes;
+            long excessBytes = acceptedBytes - limitBytes(producer.supportsFlow());
+            if (excessBytes > 0 && (excessBytes > inFlightBytes || !listener.consumes())) {
+                pauseWhile(applies);
+            }
+        }
+    }
+
+    private void pauseWhile(BooleanSupplier condition) {
+        if (condition.getAsBoolean()) {
+            alarmPause = condition;
+            hasPublished = true;
+            setPaused(WaitReason.ALARM, true);
+        }
+    }
+}

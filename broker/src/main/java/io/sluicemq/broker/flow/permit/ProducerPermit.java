@@ -1,0 +1,191 @@
+package io.sluicemq.broker.flow.permit;
+
+import io.sluicemq.api.message.Message;
+import io.sluicemq.api.producer.ClientProducer;
+import io.sluicemq.api.producer.ClientProducer.FlowSupport;
+import io.sluicemq.api.producer.PublishResult;
+import io.sluicemq.api.session.WaitReason;
+import io.sluicemq.base.Loop;
+import io.sluicemq.base.LoopOwned;
+import java.util.concurrent.TimeUnit;
+import org.jspecify.annotations.Nullable;
+
+/** One producer's part of a {@link ConnectionPermit}: whether it must stop. */
+@LoopOwned
+final class ProducerPermit implements ClientProducer.Control {
+
+    /** A client that stops on request is not stopped for less, so that a briefly full address costs no round trip. */
+    private static final long STOP_BYTES = 64 * 1024;
+    private static final int STOP_MESSAGES = 256;
+
+    /** Well below the send timeout of Qpid JMS, to allow for pauses in the client. */
+    private static final long MAX_STOP_NANOS = TimeUnit.SECONDS.toNanos(25);
+
+    private final ChannelStopPolicy.Destinations destinations = new ChannelStopPolicy.Destinations();
+    private final ConnectionPermit connection;
+    private final ClientProducer client;
+
+    private long countedBytes;
+    private int countedMessages;
+    /** What the latest publish has added to {@link #countedBytes}; negative if it was not parked. */
+    private long latestParkedBytes = -1;
+    private boolean blocked;
+    private boolean throttled;
+    private boolean pausesReading;
+    private int unconfirmedFlowChanges;
+    private boolean stopTimedOut;
+    private boolean allowOnePublish;
+    private Loop.@Nullable Timer stopTimer;
+
+    ProducerPermit(ConnectionPermit connection, ClientProducer client) {
+        this.connection = connection;
+        this.client = client;
+    }
+
+    ClientProducer client() {
+        return client;
+    }
+
+    ChannelStopPolicy.Destinations destinations() {
+        return destinations;
+    }
+
+    boolean isOpen() {
+        return client.isOpen();
+    }
+
+    boolean isFlowConfirmed() {
+        return unconfirmedFlowChanges == 0;
+    }
+
+    boolean mayBePooled() {
+        return client.flowSupport() == FlowSupport.SIGNAL;
+    }
+
+    boolean hasCredit() {
+        return client.flowSupport() == FlowSupport.CREDIT;
+    }
+
+    boolean supportsFlow() {
+        return client.flowSupport() != FlowSupport.NONE;
+    }
+
+    /** A client that obeys flow control is spared, unless it has parked more than can be in flight. */
+    boolean mayRejectExcess() {
+        return client.survivesRejection()
+                && (!client.obeysFlow() || client.parkedBytes() > ConnectionPermit.LARGE_WINDOW_BYTES);
+    }
+
+    // ---- events
+
+    @Override
+    public void beforePublish(Message message) {
+        latestParkedBytes = -1;
+        if (mayBePooled()) {
+            connection.stops().onPublish(this, message);
+        }
+    }
+
+    @Override
+    public void afterPublish(Message message, PublishResult result, boolean uncommitted) {
+        if (!uncommitted && !hasCredit()) {
+            if (latestParkedBytes < 0 && client.parkedMessages() > 0 && result.queueCount() > 0) {
+                connection.onOvertaken(this);
+            }
+            connection.stops().afterPublish(this, latestParkedBytes >= 0);
+        }
+        if (connection.alarm() != null) {
+            connection.onPublishedDuringAlarm(this, message, uncommitted, Math.max(0, latestParkedBytes));
+        }
+    }
+
+    @Override
+    public void onFlowConfirmed() {
+        unconfirmedFlowChanges = Math.max(0, unconfirmedFlowChanges - 1);
+        connection.stops().onFlowSettled();
+    }
+
+    @Override
+    public void onClosed() {
+        cancelStopTimer();
+        setPausesReading(false);
+        connection.stops().onFlowSettled();
+    }
+
+    @Override
+    public void onParkedChanged() {
+        long bytes = client.chargedBytes() - countedBytes;
+        boolean added = client.parkedMessages() > countedMessages;
+        countedBytes += bytes;
+        countedMessages = client.parkedMessages();
+        if (added) {
+            latestParkedBytes = bytes;
+            allowOnePublish = false;
+        }
+        connection.onParkedChanged(this, bytes, added);
+    }
+
+    @Override
+    public void onThrottleChanged(boolean throttle) {
+        throttled = throttle;
+        connection.onThrottleChanged(throttle);
+        signal();
+        setPausesReading(throttle && !client.obeysFlow() && isOpen() && client.isAloneOnConnection());
+    }
+
+    private void setPausesReading(boolean pause) {
+        if (pausesReading != pause) {
+            pausesReading = pause;
+            connection.setPaused(WaitReason.THROTTLED, pause);
+        }
+    }
+
+    // ---- the decision
+
+    void update() {
+        if (hasCredit()) {
+            // The reservation of a producer with a fixed destination withholds its credit instead.
+            blocked = connection.alarm() != null && client.credit() == null
+                    && client.chargedBytes() > connection.limitBytes(true);
+        } else {
+            boolean over = connection.isNearLimit() || client.flowSupport() == FlowSupport.WINDOW
+                    || client.parkedBytes() >= STOP_BYTES || client.parkedMessages() >= STOP_MESSAGES;
+            blocked = client.parkedMessages() > 0 && (blocked || over) && (!mayBePooled() || connection.mayStop(this));
+        }
+        allowOnePublish &= blocked;
+        signal();
+    }
+
+    private void signal() {
+        if (!supportsFlow() || !isOpen()) {
+            return;
+        }
+        if (stopTimedOut && connection.hasCapacity()) {
+            allowOnePublish = blocked;
+        }
+        boolean stop = throttled || (blocked && !allowOnePublish);
+        if (stop == client.isFlowActive()) {
+            cancelStopTimer();
+            if (stop && client.flowSupport() == FlowSupport.SIGNAL_WITH_TIMEOUT) {
+                stopTimer = client.loop().schedule(MAX_STOP_NANOS, this::onStopTimeout);
+            }
+            unconfirmedFlowChanges++;
+        }
+        WaitReason cause = throttled ? WaitReason.THROTTLED : hasCredit() ? WaitReason.ALARM : WaitReason.FULL_ADDRESS;
+        client.stopReason(stop ? cause : null);
+    }
+
+    /** Lets the client send one message before its call times out. */
+    private void onStopTimeout() {
+        stopTimedOut = true;
+        signal();
+    }
+
+    private void cancelStopTimer() {
+        stopTimedOut = false;
+        if (stopTimer != null) {
+            stopTimer.cancel();
+            stopTimer = null;
+        }
+    }
+}
