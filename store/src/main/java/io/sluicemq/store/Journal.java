@@ -61,6 +61,7 @@ public final class Journal {
     private final SegmentRecycler recycler;
     private final CheckpointWriter checkpointer;
     private final JournalScrubber scrubber;
+    private final long recoveredEnd;
     private final List<JournalReader> readers = new ArrayList<>();
     private final List<JournalClient> clients = new CopyOnWriteArrayList<>();
     private final List<SegmentPin> pins = new CopyOnWriteArrayList<>();
@@ -105,7 +106,8 @@ public final class Journal {
         this.recycler = new SegmentRecycler(this, disk, options.segmentBytes(), workers.nanoTime());
         this.scrubber = new JournalScrubber(this, disk, segments, workers.nanoTime());
         this.durable = recovery.end();
-        for (int i = 0; i < options.readers(); i++) {
+        this.recoveredEnd = recovery.end();
+        for (int i = 0; i <= options.readers(); i++) { // the last one reads near the tail
             readers.add(new JournalReader(this, disk, segments, options));
         }
     }
@@ -210,7 +212,8 @@ public final class Journal {
         housekeeper = new SegmentHousekeeper(this, disk, segments, tail, options, workers, checkpointer, compactor,
                 () -> readers.forEach(JournalReader::wake));
         for (int i = 0; i < readers.size(); i++) {
-            JournalWorkerScheduler.Worker worker = workers.start("journal-reader-" + i, readers.get(i));
+            String name = i < options.readers() ? "journal-reader-" + i : "journal-tail-reader";
+            JournalWorkerScheduler.Worker worker = workers.start(name, readers.get(i));
             readers.get(i).setWorker(worker);
             readerWorkers.add(worker);
         }
@@ -538,7 +541,19 @@ public final class Journal {
     }
 
     void read(JournalReadRequest request) {
-        readers.get(request.client.loop().index() % readers.size()).add(request);
+        boolean nearTail = isNearTail(request.positions, request.from, request.count);
+        readers.get(nearTail ? options.readers() : request.client.loop().index() % options.readers()).add(request);
+    }
+
+    /** Records within the size of the append buffers from the end are in those buffers or in the page cache. */
+    boolean isNearTail(long[] positions, int from, int count) {
+        long oldest = Math.max(written() - (long) options.buffers() * options.bufferBytes(), recoveredEnd);
+        for (int i = from; i < from + count; i++) {
+            if (positions[i] < oldest) {
+                return false;
+            }
+        }
+        return true;
     }
 
     long nanoTime() {

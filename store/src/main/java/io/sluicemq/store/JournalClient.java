@@ -162,7 +162,7 @@ public final class JournalClient {
     }
 
     /**
-     * Reads records asynchronously. Callbacks run on this loop in request order. A read may fail if compaction moves
+     * Reads records asynchronously. Callbacks run on this loop, in any order. A read may fail if compaction moves
      * the record concurrently; retry it at the new position.
      *
      * @param positions committed, retained records, ideally ascending; must not change until the read completes
@@ -177,6 +177,20 @@ public final class JournalClient {
         readsInFlight++;
         journal.read(new JournalReadRequest(this, positions, from, count, batch));
         return true;
+    }
+
+    /** Returns whether all of these records are so recent that a thread serves them that never waits for cold data. */
+    public boolean isNearTail(long[] positions, int from, int count) {
+        return journal.isNearTail(positions, from, count);
+    }
+
+    /** Returns the number of bytes that a sequential read fetches in about the time of the seeks to these records. */
+    public long seekCost(long[] positions, int from, int count) {
+        return JournalReader.seekCost(positions, from, count);
+    }
+
+    public JournalOptions options() {
+        return journal.options();
     }
 
     void readDone() {

@@ -9,7 +9,7 @@ package io.sluicemq.store;
  * @param maxRecordBytes maximum payload size
  * @param sync when written data is synced
  * @param diskFreeLimitBytes the journal is full while free disk space is below this value
- * @param readers number of reader threads
+ * @param readers number of threads for cold reads; one more reads near the tail
  * @param readsPerLoop maximum read batches in flight per event loop
  * @param readBatchBytes maximum payload bytes per read batch; a single record may exceed it
  * @param readAheadBytes size of the read-ahead buffer

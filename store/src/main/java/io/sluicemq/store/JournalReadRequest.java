@@ -58,6 +58,11 @@ final class JournalReadRequest implements Runnable {
         return length <= payloadBytes - omitted.offset() ? length : 0;
     }
 
+    /** Returns how many records have been read. */
+    int records() {
+        return read;
+    }
+
     void add(int type, ByteBuffer payload) {
         int skipped = omittedBytes(payload, payload.remaining());
         if (omitted != null && skipped > 0) {

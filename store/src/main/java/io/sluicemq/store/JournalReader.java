@@ -17,8 +17,8 @@ import java.util.zip.CRC32C;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Serves the reads of its assigned event loops in order, on a dedicated thread. The per-loop limits bound its request
- * queue. Nearby records are fetched together into {@code window}; scattered records are read individually.
+ * Serves reads on a dedicated thread. The per-loop limits bound its request queue. Nearby records are fetched together
+ * into {@code window}; scattered records are read individually, and their request then takes turns with the others.
  */
 final class JournalReader implements JournalWorkerScheduler.Step {
 
@@ -27,6 +27,8 @@ final class JournalReader implements JournalWorkerScheduler.Step {
     private static final int MIN_READ_BYTES = 4 << 10;
     /** Reading through a gap of this size costs about as much as a separate read. */
     private static final int MAX_GAP_BYTES = 16 << 10;
+
+    private static final int SEEKS_PER_TURN = 32;
 
     /** A bad sector fails reads like a temporary error for this long, and is then reported as corruption. */
     static final long UNREADABLE_GRACE_NANOS = 9_000_000_000L;
@@ -81,31 +83,49 @@ final class JournalReader implements JournalWorkerScheduler.Step {
             closeFiles(closing);
             return closing ? JournalWorkerScheduler.TERMINATED : JournalWorkerScheduler.UNTIL_WOKEN;
         }
-        serve(request);
-        request.send();
+        if (serve(request)) {
+            request.send();
+        } else {
+            requests.add(request);
+        }
         return 0;
     }
 
-    private void serve(JournalReadRequest request) {
+    /** See {@link JournalClient#seekCost}. */
+    static long seekCost(long[] positions, int from, int count) {
+        long cost = MAX_GAP_BYTES;
+        for (int i = from + 1; i < from + count; i++) {
+            long gap = positions[i] - positions[i - 1];
+            cost += gap < 0 ? MAX_GAP_BYTES : Math.min(gap, MAX_GAP_BYTES);
+        }
+        return cost;
+    }
+
+    /** Returns false if the request must continue in its next turn. */
+    private boolean serve(JournalReadRequest request) {
+        int seeks = 0;
         int lastNearby = -1;
         int previousBytes = 0;
-        for (int i = 0; i < request.count; i++) {
+        for (int i = request.records(); i < request.count; i++) {
             long position = request.positions[request.from + i];
             JournalSegment segment = segments.find(position);
             if (segment == null) {
                 request.fail(segmentDeleted(position));
-                return;
+                return true;
             }
             segment.beginRead();
             try {
                 if (segment.deleted) {
                     request.fail(segmentDeleted(position));
-                    return;
+                    return true;
                 }
                 if (i > 0 && request.bytes() >= options.readBatchBytes()) {
-                    return;
+                    return true;
                 }
                 if (i > lastNearby) {
+                    if (++seeks > SEEKS_PER_TURN) {
+                        return false;
+                    }
                     lastNearby = lastNearby(request, i);
                 }
                 readAheadBytes = (int) (request.positions[request.from + lastNearby] - position) + MIN_READ_BYTES;
@@ -114,20 +134,21 @@ final class JournalReader implements JournalWorkerScheduler.Step {
                         previousBytes > MAX_GAP_BYTES && previousBytes < window.capacity() ? previousBytes : 0;
                 int before = request.bytes();
                 if (!readWithRetry(segment, position, request)) {
-                    return;
+                    return true;
                 }
                 previousBytes = request.bytes() - before;
             } catch (IOException e) {
                 journal.onReadFailed(e);
                 request.fail(e);
-                return;
+                return true;
             } catch (RuntimeException | OutOfMemoryError e) {
                 request.fail(new IOException("failed to read the journal record at position " + position, e));
-                return;
+                return true;
             } finally {
                 segment.endRead();
             }
         }
+        return true;
     }
 
     /** See {@link Journal#peekRecovered}. */

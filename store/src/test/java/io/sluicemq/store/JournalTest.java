@@ -187,9 +187,26 @@ class JournalTest {
         List<String> seen = new ArrayList<>();
         journal.loop
                 .run(() -> assertThat(journal.client.read(new long[] {first, second}, 0, 2, collect(seen))).isTrue());
-        journal.workers.step("journal-reader-0");
+        journal.workers.step("journal-tail-reader");
         journal.loops.runAll();
         assertThat(seen).containsExactly("first", "second", "done 2");
+    }
+
+    @Test
+    void shouldLetAReadOvertakeOneWithManySeeks() throws IOException {
+        SimulatedJournal journal = SimulatedJournal.started(disk);
+        long[] descending = new long[40];
+        for (int i = 0; i < descending.length; i++) {
+            descending[descending.length - 1 - i] = journal.append(1, "r");
+        }
+        journal.run();
+        List<String> seen = new ArrayList<>();
+        journal.loop.run(() -> {
+            journal.client.read(descending, 0, descending.length, collect(seen));
+            journal.client.read(descending, 0, 1, collect(seen));
+        });
+        journal.run();
+        assertThat(seen).filteredOn(each -> each.startsWith("done")).containsExactly("done 1", "done 40");
     }
 
     @Test

@@ -6,6 +6,7 @@ import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.broker.journal.BrokerJournal;
 import io.sluicemq.broker.journal.DuplicateIdStore;
+import io.sluicemq.broker.journal.JournalReadScheduler;
 import io.sluicemq.broker.journal.body.LoopBodyStore;
 import io.sluicemq.broker.observe.metrics.LoopCounters;
 import io.sluicemq.broker.resource.disk.JournalReserve;
@@ -22,6 +23,7 @@ public final class LoopStorage {
 
     private final Loop loop;
     private final BrokerJournal journal;
+    private final JournalReadScheduler reads;
     private final JournalBackpressure journalBackpressure;
     private final CrossLoopBackpressure crossLoop;
     private final LoopDiskTracker disk;
@@ -40,9 +42,10 @@ public final class LoopStorage {
         this.duplicateIds = duplicateIds;
         this.reserve = reserve;
         this.journal = journals.apply(this);
+        this.reads = new JournalReadScheduler(journal, memory);
         this.disk = new LoopDiskTracker(loop, queues.all(), journal::limitGrowth, this::onDiskSharesChanged);
         memory.onUsageChanged(disk::onUsageChanged);
-        this.bodies = new LoopBodyStore(loop, counters, memory, journal, this::whenDurable);
+        this.bodies = new LoopBodyStore(loop, counters, memory, journal, reads, this::whenDurable);
         this.journalBackpressure = new JournalBackpressure(alarms);
         this.crossLoop = new CrossLoopBackpressure(loop, loops, journalBackpressure);
     }
@@ -53,6 +56,10 @@ public final class LoopStorage {
 
     public BrokerJournal journal() {
         return journal;
+    }
+
+    public JournalReadScheduler reads() {
+        return reads;
     }
 
     public JournalBackpressure journalBackpressure() {

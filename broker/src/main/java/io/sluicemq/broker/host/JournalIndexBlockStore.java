@@ -106,7 +106,8 @@ final class JournalIndexBlockStore implements IndexBlockStore {
 
     @Override
     public void read(IndexBlock block, Consumer<BlockContents> onRead, Consumer<IOException> onFailed) {
-        storage.journal().read(new long[] {block.position()}, 1, new JournalReadCallback() {
+        long[] positions = {block.position()};
+        storage.reads().read(queue.account().virtualHost(), queue, positions, 1, 0, new JournalReadCallback() {
             private @Nullable BlockContents contents;
             private @Nullable IOException malformed;
 

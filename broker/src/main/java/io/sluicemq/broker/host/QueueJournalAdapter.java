@@ -257,12 +257,11 @@ final class QueueJournalAdapter implements QueueJournal {
     public void read(long[] positions, int count, long sizeBytes, MessageReadCallback batch) {
         long bytes = withoutChunks(positions, count, sizeBytes);
         boolean large = bytes / count >= OutputHold.MIN_BYTES;
-        Runnable reserve =
-                () -> memory.reads().reserve(bytes, () -> startRead(positions, count, bytes, large, batch));
         if (large) {
-            memory.budget().unsent().admitRead(storage.loop(), bytes, reserve);
+            memory.budget().unsent().admitRead(storage.loop(), bytes,
+                    () -> startRead(positions, count, bytes, true, batch));
         } else {
-            reserve.run();
+            startRead(positions, count, bytes, false, batch);
         }
     }
 
@@ -301,7 +300,7 @@ final class QueueJournalAdapter implements QueueJournal {
     }
 
     private void startRead(long[] positions, int count, long bytes, boolean large, MessageReadCallback batch) {
-        storage.journal().read(positions, count, new JournalReadCallback() {
+        storage.reads().read(queue.account().virtualHost(), queue, positions, count, bytes, new JournalReadCallback() {
             private @Nullable IOException decodeError;
             private int decoded;
 
@@ -331,7 +330,6 @@ final class QueueJournalAdapter implements QueueJournal {
 
             @Override
             public void onComplete(int records, @Nullable IOException failure) {
-                memory.reads().release(bytes);
                 batch.onComplete(decoded, decodeError == null ? failure : decodeError);
                 if (large) {
                     memory.budget().unsent().onReadCompleted(bytes);

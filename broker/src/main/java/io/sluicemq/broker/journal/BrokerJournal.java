@@ -15,10 +15,7 @@ import io.sluicemq.store.Journal;
 import io.sluicemq.store.JournalClient;
 import io.sluicemq.store.JournalListener;
 import io.sluicemq.store.JournalOptions;
-import io.sluicemq.store.JournalReadCallback;
 import io.sluicemq.store.JournalState;
-import io.sluicemq.store.OmittedRange;
-import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
@@ -65,8 +62,6 @@ public final class BrokerJournal implements JournalListener {
         default void onSpaceChanged() {}
     }
 
-    private record PendingRead(long[] positions, int count, JournalReadCallback batch) {}
-
     private record EncodedRecord(int type, ByteBuffer payload) {
         EncodedRecord(int type, byte[] payload) {
             this(type, ByteBuffer.wrap(payload));
@@ -88,7 +83,6 @@ public final class BrokerJournal implements JournalListener {
     private final ArrayDeque<EncodedRecord> pending = new ArrayDeque<>();
     private final ArrayDeque<Completion> barriers = new ArrayDeque<>();
     /** Reads over the in-flight limit. The completion of an earlier read starts them. */
-    private final ArrayDeque<PendingRead> pendingReads = new ArrayDeque<>();
     private ReleaseBatch removed = new ReleaseBatch();
     private ReleaseBatch alreadyRemoved = new ReleaseBatch();
     private ReleaseBatch ofDeletedQueues = new ReleaseBatch();
@@ -795,45 +789,8 @@ public final class BrokerJournal implements JournalListener {
         return journal.options().maxRecordBytes();
     }
 
-    // ---- reading
-
-    /** Reads records asynchronously, in request order. The callback runs on this loop. */
-    public void read(long[] positions, int count, JournalReadCallback batch) {
-        JournalReadCallback watched = new JournalReadCallback() {
-            @Override
-            public int retainedBytes() {
-                return batch.retainedBytes();
-            }
-
-            @Override
-            public @Nullable OmittedRange omittedRange() {
-                return batch.omittedRange();
-            }
-
-            @Override
-            public void onRecord(long position, int type, ByteBuffer payload) {
-                batch.onRecord(position, type, payload);
-            }
-
-            @Override
-            public void onComplete(int records, @Nullable IOException failure) {
-                batch.onComplete(records, failure);
-                startReads();
-            }
-        };
-        pendingReads.add(new PendingRead(positions, count, watched));
-        if (pendingReads.size() == 1) {
-            startReads();
-        }
-    }
-
-    private void startReads() {
-        for (PendingRead next = pendingReads.peek(); next != null; next = pendingReads.peek()) {
-            if (!client.read(next.positions(), 0, next.count(), next.batch())) {
-                return;
-            }
-            pendingReads.poll();
-        }
+    JournalClient client() {
+        return client;
     }
 
     // ---- journal events

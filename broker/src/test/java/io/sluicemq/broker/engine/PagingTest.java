@@ -298,6 +298,7 @@ class PagingTest {
         assertThat(producer.depth("q")).isZero();
         for (int steps = 0; steps < 100_000 && !purged.done; steps++) {
             broker.workers.step("journal-reader-0"); // the purge reads the index
+            broker.workers.step("journal-tail-reader");
             broker.workers.step("journal-housekeeper");
             broker.stepWriter();
         }

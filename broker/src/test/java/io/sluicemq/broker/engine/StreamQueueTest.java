@@ -123,6 +123,27 @@ class StreamQueueTest {
     }
 
     @Test
+    void shouldDeliverAtTheTailWhileAColdReadOfTheSameStreamHangs() {
+        start(Map.of());
+        fill(0, 100);
+        use(broker.stopAndReopen());
+        TestConsumer atTail = read("next");
+        broker.pauseDisk();
+        TestConsumer behind = read("first");
+        fill(100, 101);
+        for (int steps = 0; steps < 1000 && atTail.deliveries.isEmpty(); steps++) {
+            broker.workers.step("journal-tail-reader");
+            broker.workers.step("journal-housekeeper");
+            broker.stepWriter();
+        }
+        assertRange(atTail, 100, 101);
+        assertThat(behind.deliveries).isEmpty();
+
+        broker.resumeDisk();
+        assertRange(behind, 0, 101);
+    }
+
+    @Test
     void shouldSeekByOffsetAndTimeWithoutWritingTheIndex() {
         start(Map.of());
         fill(0, 333);

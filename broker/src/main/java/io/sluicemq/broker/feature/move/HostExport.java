@@ -285,7 +285,7 @@ final class HostExport implements VirtualHostStore.Export {
     /** @param handler receives the first of the records, and returns whether the export can continue */
     private void read(long[] positions, BiPredicate<List<ByteBuffer>, @Nullable IOException> handler) {
         List<ByteBuffer> records = new ArrayList<>();
-        storage.journal().read(positions, positions.length, new JournalReadCallback() {
+        storage.reads().read(host.name(), this, positions, positions.length, 0, new JournalReadCallback() {
             @Override
             public void onRecord(long position, int type, ByteBuffer payload) {
                 records.add(CheckpointChunks.chunk(payload.remaining()).put(payload).flip());

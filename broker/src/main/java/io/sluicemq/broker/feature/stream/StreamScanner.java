@@ -23,8 +23,9 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Reads a stream for its consumers. One read is in flight at a time. It has the size that the longest-waiting consumer
- * can take, and is offered to every consumer whose cursor is in its range. No message is kept for later, so a consumer
+ * Reads a stream for its consumers. The consumers at its tail and the others form two groups, each with one read in
+ * flight at a time. A read has the size that the group's longest-waiting consumer can take, and is offered to every
+ * consumer of the group whose cursor is in its range. No message is kept for later, so a consumer
  * that lags uses no memory.
  */
 @LoopOwned
@@ -36,6 +37,14 @@ final class StreamScanner {
     /** After this much work for one read, the remaining consumers wait for another, so that the loop is not delayed. */
     private static final int MAX_EXAMINED = 4096;
 
+    /** A consumer that has caught up stays at the tail until it is this many messages behind. */
+    private static final int MAX_TAIL_LAG = 16 * MAX_BATCH;
+
+    private static final class Group {
+        private final SequencedSet<Reader> waiting = new LinkedHashSet<>();
+        private boolean reading;
+    }
+
     private static final class Reader {
         private final QueueConsumer consumer;
         private final StreamSubscription subscription;
@@ -43,7 +52,10 @@ final class StreamScanner {
         /** The time in epoch milliseconds whose offset has yet to be found. */
         private long seekMillis = StreamMessages.ANY_TIME;
 
-        Reader(QueueConsumer consumer, StreamSubscription subscription) {
+        private Group group;
+
+        Reader(QueueConsumer consumer, StreamSubscription subscription, Group group) {
+            this.group = group;
             this.consumer = consumer;
             this.subscription = subscription;
         }
@@ -52,9 +64,9 @@ final class StreamScanner {
     private final QueueCoordinator queue;
     private final StreamMessages stream;
     private final Map<QueueConsumer, Reader> readers = new IdentityHashMap<>(1);
-    private final SequencedSet<Reader> waiting = new LinkedHashSet<>();
+    private final Group tail = new Group();
+    private final Group behind = new Group();
     private final LogRateLimiter missLog = new LogRateLimiter(TimeUnit.SECONDS.toNanos(10));
-    private boolean reading;
     private long missedMessages;
 
     StreamScanner(QueueCoordinator queue, StreamMessages stream) {
@@ -68,7 +80,7 @@ final class StreamScanner {
 
     /** Sets the cursor of a new consumer. */
     void add(QueueConsumer consumer, StreamSubscription subscription) {
-        Reader reader = new Reader(consumer, subscription);
+        Reader reader = new Reader(consumer, subscription, behind);
         readers.put(consumer, reader);
         consumer.setScans(true);
         long offset = switch (subscription.start()) {
@@ -95,42 +107,47 @@ final class StreamScanner {
     /** Requests messages for a consumer that has capacity. */
     void request(QueueConsumer consumer) {
         ConsumerCursor cursor = consumer.cursor();
-        if (cursor.next(0) >= stream.readableEnd()) {
+        Reader reader = requireNonNull(readers.get(consumer));
+        long lag = stream.readableEnd() - cursor.next(0);
+        if (!reader.group.waiting.contains(reader)) {
+            reader.group = lag <= 0 ? tail : lag > MAX_TAIL_LAG ? behind : reader.group;
+        }
+        if (lag <= 0) {
             consumer.setMayMatch(false);
         } else if (!cursor.yielded()) {
             cursor.setReadLevel(0);
-            waiting.add(requireNonNull(readers.get(consumer)));
-            scheduleRead();
+            reader.group.waiting.add(reader);
+            scheduleRead(reader.group);
         }
     }
 
     private void stopWaiting(Reader reader) {
         reader.consumer.cursor().setReadLevel(-1);
-        waiting.remove(reader);
+        reader.group.waiting.remove(reader);
     }
 
     /** The read starts at the end of the iteration, so that it covers the credit of a batch of acknowledgements. */
-    private void scheduleRead() {
-        if (!reading && !waiting.isEmpty()) {
-            reading = true;
-            queue.loop().atIterationEnd(this::read);
+    private void scheduleRead(Group group) {
+        if (!group.reading && !group.waiting.isEmpty()) {
+            group.reading = true;
+            queue.loop().atIterationEnd(() -> read(group));
         }
     }
 
-    private void read() {
-        while (!waiting.isEmpty()) {
-            Reader reader = waiting.getFirst();
+    private void read(Group group) {
+        while (!group.waiting.isEmpty()) {
+            Reader reader = group.waiting.getFirst();
             QueueConsumer first = reader.consumer;
             if (queue.pager().mayScan() && queue.dispatcher().canTake(first)) {
                 stream.read(first.cursor().next(0), reader.seekMillis, batchSize(first),
                         batchBytes(first),
-                        batch -> onRead(reader, batch));
+                        batch -> onRead(group, reader, batch));
                 return;
             }
             stopWaiting(reader); // it is offered again when it has capacity, or after the back-off
             first.returnUnusedCredit(queue.loop());
         }
-        reading = false;
+        group.reading = false;
     }
 
     private long batchBytes(QueueConsumer consumer) {
@@ -143,7 +160,7 @@ final class StreamScanner {
                 MAX_BATCH);
     }
 
-    private void onRead(Reader first, StreamBatch batch) {
+    private void onRead(Group group, Reader first, StreamBatch batch) {
         if (first.seekMillis != StreamMessages.ANY_TIME && batch.located()) {
             first.seekMillis = StreamMessages.ANY_TIME;
             first.consumer.cursor().advanceTo(0, batch.start());
@@ -151,7 +168,7 @@ final class StreamScanner {
         List<QueueConsumer> served = new ArrayList<>();
         queue.dispatcher().whileDispatching(() -> {
             int examined = 0;
-            for (Reader reader : List.copyOf(waiting)) {
+            for (Reader reader : List.copyOf(group.waiting)) {
                 if (examined >= MAX_EXAMINED) {
                     break;
                 } else if (!reader.consumer.hasEnded() && (reader == first || isInRange(reader, batch))) {
@@ -161,9 +178,9 @@ final class StreamScanner {
                 }
             }
         });
-        reading = false;
+        group.reading = false;
         resume(served);
-        scheduleRead();
+        scheduleRead(group);
     }
 
     private static boolean isInRange(Reader reader, StreamBatch batch) {

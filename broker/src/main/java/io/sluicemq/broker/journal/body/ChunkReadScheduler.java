@@ -4,6 +4,7 @@ import io.sluicemq.base.LogRateLimiter;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.broker.journal.BrokerJournal;
+import io.sluicemq.broker.journal.JournalReadScheduler;
 import io.sluicemq.broker.resource.memory.LoopMemoryTracker;
 import java.nio.ByteBuffer;
 import java.util.LinkedHashSet;
@@ -11,30 +12,29 @@ import java.util.SequencedSet;
 import java.util.concurrent.TimeUnit;
 
 /**
- * Bounds the memory of one loop's chunk readers. A few reads are in flight at a time, in request order. When the bytes that
+ * Bounds the memory of one loop's chunk readers. When the bytes that
  * have been read exceed the limit, the readers that were served longest ago lose theirs and read them again later. A
  * stalled consumer therefore delays nobody.
  */
 @LoopOwned
 final class ChunkReadScheduler {
 
-    private static final int MAX_READS = 4;
     private static final int COPY_BUFFER_BYTES = 64 << 10;
 
     private final Loop loop;
     private final BrokerJournal journal;
+    private final JournalReadScheduler reads;
     private final LogRateLimiter failures = new LogRateLimiter(TimeUnit.SECONDS.toNanos(60));
     private final LoopMemoryTracker memory;
-    private final SequencedSet<JournalChunkReader> waiting = new LinkedHashSet<>();
     private final SequencedSet<JournalChunkReader> buffering = new LinkedHashSet<>();
     private final ByteBuffer copyBuffer = ByteBuffer.allocate(COPY_BUFFER_BYTES);
-    private int reads;
     private long bufferedBytes;
     private boolean evictionScheduled;
 
-    ChunkReadScheduler(Loop loop, BrokerJournal journal, LoopMemoryTracker memory) {
+    ChunkReadScheduler(Loop loop, BrokerJournal journal, JournalReadScheduler reads, LoopMemoryTracker memory) {
         this.loop = loop;
         this.journal = journal;
+        this.reads = reads;
         this.memory = memory;
     }
 
@@ -60,25 +60,8 @@ final class ChunkReadScheduler {
         return copyBuffer.clear().limit(Math.min(bytes, COPY_BUFFER_BYTES));
     }
 
-    void request(JournalChunkReader reader) {
-        waiting.add(reader);
-        startReads();
-    }
-
-    void cancel(JournalChunkReader reader) {
-        waiting.remove(reader);
-    }
-
-    void onReadCompleted() {
-        reads--;
-        startReads();
-    }
-
-    private void startReads() {
-        while (reads < MAX_READS && !waiting.isEmpty()) {
-            reads++;
-            waiting.removeFirst().startRead();
-        }
+    JournalReadScheduler reads() {
+        return reads;
     }
 
     /** Reports a change in the bytes that a reader holds, after which it holds {@code heldBytes}. */

@@ -5,6 +5,7 @@ import io.sluicemq.api.message.BodyReader;
 import io.sluicemq.base.LogEvent;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.broker.journal.JournalBody;
+import io.sluicemq.broker.journal.JournalReadScheduler;
 import io.sluicemq.broker.journal.JournalRecordType;
 import io.sluicemq.store.ChunkSequence;
 import io.sluicemq.store.CorruptJournalException;
@@ -29,6 +30,7 @@ final class JournalChunkReader implements BodyReader {
     private static final int BATCH_BYTES = 256 << 10;
 
     private final ChunkReadScheduler scheduler;
+    private final String virtualHost;
     private final JournalBody body;
     private final ChunkSequence sequence;
     private final Listener listener;
@@ -44,8 +46,9 @@ final class JournalChunkReader implements BodyReader {
     private boolean waiting;
     private boolean closed;
 
-    JournalChunkReader(ChunkReadScheduler scheduler, JournalBody body, Listener listener) {
+    JournalChunkReader(ChunkReadScheduler scheduler, String virtualHost, JournalBody body, Listener listener) {
         this.scheduler = scheduler;
+        this.virtualHost = virtualHost;
         this.body = body;
         this.sequence = body.sequence();
         this.listener = listener;
@@ -97,13 +100,18 @@ final class JournalChunkReader implements BodyReader {
     private void fetch() {
         if (!fetching) {
             fetching = true;
-            scheduler.request(this);
+            long position = canRead() ? sequence.position(sequence.indexOf(bufferedEnd)) : 0;
+            scheduler.reads().request(virtualHost, this, position, Math.min(BATCH_BYTES, body.length() - bufferedEnd),
+                    this::startRead);
         }
     }
 
-    /** Starts a read, which ends with {@link ChunkReadScheduler#onReadCompleted} in a later task. */
-    void startRead() {
-        if (!retained || sequence.corruption() != null || bufferedEnd == body.length()) {
+    private boolean canRead() {
+        return retained && sequence.corruption() == null && bufferedEnd < body.length();
+    }
+
+    private void startRead(JournalReadScheduler.Turn turn) {
+        if (!canRead()) {
             IOException failure = retained ? sequence.corruption() : new IOException("the message has been removed");
             scheduler.loop().execute(() -> onFetched(failure));
             return;
@@ -115,7 +123,7 @@ final class JournalChunkReader implements BodyReader {
             end++;
         }
         Batch batch = new Batch(first, end);
-        scheduler.journal().read(batch.positions, end - first, batch);
+        turn.read(batch.positions, end - first, batch);
     }
 
     private final class Batch implements JournalReadCallback {
@@ -171,7 +179,6 @@ final class JournalChunkReader implements BodyReader {
 
     private void onFetched(@Nullable IOException failure) {
         fetching = false;
-        scheduler.onReadCompleted();
         if (failure instanceof CorruptJournalException corruption) {
             sequence.markCorrupt(corruption);
         }
@@ -213,7 +220,7 @@ final class JournalChunkReader implements BodyReader {
     @Override
     public void close() {
         closed = true;
-        scheduler.cancel(this);
+        scheduler.reads().cancel(virtualHost, this);
         if (retained) {
             retained = false;
             body.release();

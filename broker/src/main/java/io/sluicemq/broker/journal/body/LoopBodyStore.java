@@ -15,6 +15,7 @@ import io.sluicemq.base.resource.Share;
 import io.sluicemq.broker.journal.BrokerJournal;
 import io.sluicemq.broker.journal.HeapBody;
 import io.sluicemq.broker.journal.JournalBody;
+import io.sluicemq.broker.journal.JournalReadScheduler;
 import io.sluicemq.broker.observe.metrics.LoopCounters;
 import io.sluicemq.broker.resource.disk.ConnectionDiskState;
 import io.sluicemq.broker.resource.memory.InputBudget;
@@ -67,9 +68,9 @@ public final class LoopBodyStore implements BodyStore {
 
     /** @param whenDurable runs a task on this loop once everything in the journal is durable */
     public LoopBodyStore(Loop loop, LoopCounters counters, LoopMemoryTracker memory, BrokerJournal journal,
-            Consumer<Runnable> whenDurable) {
+            JournalReadScheduler reads, Consumer<Runnable> whenDurable) {
         this.journal = journal;
-        this.reads = new ChunkReadScheduler(loop, journal, memory);
+        this.reads = new ChunkReadScheduler(loop, journal, reads, memory);
         this.loop = loop;
         this.counters = counters;
         this.memory = memory;
@@ -126,7 +127,7 @@ public final class LoopBodyStore implements BodyStore {
 
             @Override
             public BodyReader openReader(ChunkedBody body, BodyReader.Listener listener) {
-                return LoopBodyStore.this.openReader(body, listener);
+                return LoopBodyStore.this.openReader(input.virtualHost(), body, listener);
             }
 
             @Override
@@ -289,8 +290,12 @@ public final class LoopBodyStore implements BodyStore {
 
     @Override
     public BodyReader openReader(ChunkedBody body, BodyReader.Listener listener) {
+        return openReader("", body, listener); // the broker's own reads share one turn
+    }
+
+    private BodyReader openReader(String virtualHost, ChunkedBody body, BodyReader.Listener listener) {
         return body instanceof JournalBody stored
-                ? new JournalChunkReader(reads, stored, listener)
+                ? new JournalChunkReader(reads, virtualHost, stored, listener)
                 : new HeapChunkReader((HeapBody) body);
     }
 

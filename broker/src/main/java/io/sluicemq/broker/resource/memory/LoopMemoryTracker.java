@@ -29,7 +29,6 @@ public final class LoopMemoryTracker {
     private final MemoryHolderTracker holders;
     private final PageOutScheduler pageOuts;
     private final InputBudget input;
-    private final JournalReadLimiter reads = new JournalReadLimiter(this);
 
     private boolean tight;
     private boolean low;
@@ -69,8 +68,9 @@ public final class LoopMemoryTracker {
         return input;
     }
 
-    public JournalReadLimiter reads() {
-        return reads;
+    /** Returns how much memory this loop's journal reads may reserve. */
+    public long maxJournalReadBytes() {
+        return budget.perLoop(budget.limits().journalReadBytes());
     }
 
     public MemoryHolderTracker holders() {

@@ -72,7 +72,7 @@ public record MessageMemoryLimits(long budgetBytes) {
         return budgetBytes / 8;
     }
 
-    /** Concurrent journal reads. A larger read runs alone. */
+    /** Concurrent journal reads. A larger read runs alone in its lane. */
     long journalReadBytes() {
         return budgetBytes / 8;
     }
