@@ -10,9 +10,13 @@
     <relativePath>../pom.xml</relativePath>
   </parent>
   <artifactId>sluicemq-bridge</artifactId>
-  <description>Bridges and federations over AMQP 1.0.</description>
+  <description>Bridges and federations over AMQP 1.0 and AMQP 0-9-1.</description>
 
   <dependencies>
+    <dependency>
+      <groupId>io.sluicemq</groupId>
+      <artifactId>sluicemq-protocol-amqp091</artifactId>
+    </dependency>
     <dependency>
       <groupId>io.sluicemq</groupId>
       <artifactId>sluicemq-protocol-amqp10</artifactId>

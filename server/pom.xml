@@ -110,6 +110,7 @@
     <dependency>
       <groupId>com.rabbitmq</groupId>
       <artifactId>amqp-client</artifactId>
+      <scope>test</scope>
     </dependency>
   </dependencies>
   <build>

@@ -2,19 +2,16 @@ package io.sluicemq.bridge;
 
 import static java.util.Objects.requireNonNull;
 
-import io.sluicemq.api.BrokerError;
-import io.sluicemq.api.link.Amqp091LinkClient;
 import io.sluicemq.api.link.ShovelOptions;
 import io.sluicemq.base.LoopOwned;
+import io.sluicemq.protocol.amqp091.client.ClientChannel;
 import io.sluicemq.protocol.amqp10.peer.PeerAttachment;
-import io.sluicemq.protocol.amqp10.terminus.Amqp10Error;
 import org.apache.qpid.protonj2.types.transport.ErrorCondition;
-import org.apache.qpid.protonj2.types.transport.LinkError;
 import org.jspecify.annotations.Nullable;
 
 /** The life cycle of an attachment that is an AMQP 0-9-1 channel. */
 @LoopOwned
-abstract class Amqp091PeerAttachment implements PeerAttachment, Amqp091LinkClient.ChannelListener {
+abstract class Amqp091PeerAttachment implements PeerAttachment, ClientChannel.Listener {
 
     final Amqp091PeerConnection connection;
     final LinkedPeer peer;
@@ -22,7 +19,7 @@ abstract class Amqp091PeerAttachment implements PeerAttachment, Amqp091LinkClien
     final Amqp091Address address;
 
     private final RouteAttachment handler;
-    private Amqp091LinkClient.@Nullable Channel channel;
+    private @Nullable ClientChannel channel;
 
     Amqp091PeerAttachment(Amqp091PeerConnection connection, RouteAttachment handler) {
         this.connection = connection;
@@ -36,7 +33,7 @@ abstract class Amqp091PeerAttachment implements PeerAttachment, Amqp091LinkClien
 
     abstract void release();
 
-    final void open(Amqp091LinkClient.Channel opened) {
+    final void open(ClientChannel opened) {
         channel = opened;
         if (address.queue() instanceof String queue) {
             if (peer.entry().shovel() instanceof ShovelOptions shovel && shovel.peerArguments() != null) {
@@ -45,10 +42,10 @@ abstract class Amqp091PeerAttachment implements PeerAttachment, Amqp091LinkClien
                 opened.checkQueue(queue);
             }
         }
-        then(this::onOpened);
+        opened.then(this::onOpened);
     }
 
-    final Amqp091LinkClient.Channel channel() {
+    final ClientChannel channel() {
         return requireNonNull(channel);
     }
 
@@ -60,22 +57,9 @@ abstract class Amqp091PeerAttachment implements PeerAttachment, Amqp091LinkClien
         return connection.attachments.contains(this);
     }
 
-    /** Runs a task after the channel's earlier requests, unless the attachment has ended by then. */
-    final void then(Runnable task) {
-        channel().then(() -> {
-            if (isOpen()) {
-                task.run();
-            }
-        });
-    }
-
     @Override
-    public void onFailed(String reason) {
-        close(new ErrorCondition(LinkError.DETACH_FORCED, reason));
-    }
-
-    public final void onFailed(BrokerError error) {
-        close(Amqp10Error.of(error).toCondition());
+    public void onFailed(int replyCode, String reason) {
+        close(Amqp091PeerConnection.errorOf(replyCode, reason));
     }
 
     @Override

@@ -5,7 +5,6 @@ import static java.util.Objects.requireNonNull;
 
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.Callback;
-import io.sluicemq.api.link.Amqp091LinkClient.Content;
 import io.sluicemq.api.link.FederatedResources;
 import io.sluicemq.api.link.LinkOperations;
 import io.sluicemq.api.link.LinkQueueSpec;
@@ -13,14 +12,19 @@ import io.sluicemq.api.message.BodyWriter;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.producer.BlockedReason;
 import io.sluicemq.api.producer.Producer;
+import io.sluicemq.api.topology.PublishDestination;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.base.OneShotTimer;
+import io.sluicemq.protocol.amqp091.Amqp091LinkCodec;
+import io.sluicemq.protocol.amqp091.client.ClientChannel;
+import io.sluicemq.protocol.amqp091.client.WireMessage;
 import io.sluicemq.protocol.amqp10.peer.PeerReceiver;
+import io.sluicemq.protocol.amqp10.terminus.Amqp10Error;
 import io.sluicemq.protocol.common.connection.ConnectionReport;
 import java.nio.ByteBuffer;
 import java.time.Duration;
-import java.util.ArrayDeque;
 import java.util.ArrayList;
+import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
@@ -28,7 +32,6 @@ import java.util.Set;
 import java.util.TreeMap;
 import java.util.UUID;
 import java.util.function.Consumer;
-import java.util.stream.Collectors;
 import org.apache.qpid.protonj2.types.messaging.Accepted;
 import org.apache.qpid.protonj2.types.messaging.Source;
 import org.apache.qpid.protonj2.types.transport.AmqpError;
@@ -51,8 +54,11 @@ final class Amqp091PeerReceiver extends Amqp091PeerAttachment implements PeerRec
     /** Shorter than five minutes, which is the lowest consumer timeout that RabbitMQ recommends. */
     private static final Duration MAX_PAUSE = Duration.ofMinutes(4);
 
-    /** A delivery or a piece of its body. */
-    private record Arrival(Runnable process, Runnable release) {}
+    /** The memory that an attachment may acquire while the share of the links is exhausted. */
+    private static final int MAX_EXCESS_BYTES = 16 << 10;
+
+    /** While that share is exhausted, a larger body waits in the journal. */
+    private static final int MIN_SPILLED_BYTES = 4 << 10;
 
     private record LargeMessage(long tag, Message header, long bodyBytes, BodyWriter writer) {}
 
@@ -63,8 +69,6 @@ final class Amqp091PeerReceiver extends Amqp091PeerAttachment implements PeerRec
     private final RetryBackoff backoff;
     /** The messages that a full queue has refused and those behind them, by tag. The prefetch bounds them. */
     private final Map<Long, Transfer> postponed = new TreeMap<>();
-    /** They wait while the journal has no capacity for a large body. */
-    private final ArrayDeque<Arrival> arrivals = new ArrayDeque<>(0);
     /** The tags to acknowledge. An acknowledgement acts as credit, so it follows the decision to cancel. */
     private final List<Long> stored = new ArrayList<>(0);
 
@@ -82,6 +86,8 @@ final class Amqp091PeerReceiver extends Amqp091PeerAttachment implements PeerRec
     /** Whether a refused message, which stays unacknowledged, uses a part of the consumer's prefetch. */
     private boolean holdsRefused;
     private int storing;
+    /** The memory of the messages that arrived while the share was exhausted, and are not stored yet. */
+    private long excessBytes;
     private int messageBytes = 1024;
 
     Amqp091PeerReceiver(Amqp091PeerConnection connection, RouteReceiver handler) {
@@ -105,12 +111,12 @@ final class Amqp091PeerReceiver extends Amqp091PeerAttachment implements PeerRec
                     all -> subscribe(all.stream()
                             .filter(each -> each.exchange().equals(local))
                             .map(each -> new Amqp091Address(address.exchange(), each.key()))
-                            .collect(Collectors.toSet())));
+                            .toList()));
         } else if (route.linkQueue() instanceof LinkQueueSpec topic) {
             interests = peer.operations().watchInterests(topic, all -> subscribe(all.stream()
-                    .map(each -> new Amqp091Address(each.exchange(), each.key())).collect(Collectors.toSet())));
+                    .map(each -> new Amqp091Address(each.exchange(), each.key())).toList()));
         } else if (address.queue() == null) {
-            subscribe(Set.of(address));
+            subscribe(List.of(address));
         } else {
             queue = address.queue();
         }
@@ -123,7 +129,11 @@ final class Amqp091PeerReceiver extends Amqp091PeerAttachment implements PeerRec
                 : null;
     }
 
-    private void subscribe(Set<Amqp091Address> wanted) {
+    private void subscribe(List<Amqp091Address> interests) {
+        Set<Amqp091Address> wanted = new LinkedHashSet<>(interests);
+        if (wanted.removeIf(each -> each.key() != null && !PublishDestination.fits(each.key()))) {
+            route.onMessageRefused("a binding key is too long for AMQP 0-9-1, so the link does not pull its messages");
+        }
         Map<String, Object> arguments = new TreeMap<>(Map.of("x-expires", SUBSCRIPTION_EXPIRY.toMillis()));
         if (peer.entry().federated() instanceof FederatedResources federated) {
             arguments.putAll(federated.queueArguments());
@@ -147,10 +157,14 @@ final class Amqp091PeerReceiver extends Amqp091PeerAttachment implements PeerRec
 
     @Override
     public void updateCredit() {
+        limitInput();
         if (!isOpen() || queue == null || changing) {
             return;
         }
-        int wanted = Math.max(0, handler.creditChange(0, messageBytes));
+        int wanted = Math.clamp(handler.creditChange(0, messageBytes), 0, ClientChannel.MAX_PREFETCH);
+        if (wanted > 1 && isMemoryExhausted()) {
+            wanted = 1;
+        }
         boolean unsuitable =
                 holdsRefused || wanted >= 2 * prefetch || (prefetch > 1 && 2 * (wanted + storing) < prefetch);
         if (handler.wantsMessages() ? unsuitable && refusal.isEmpty() : prefetch > 0) {
@@ -164,6 +178,10 @@ final class Amqp091PeerReceiver extends Amqp091PeerAttachment implements PeerRec
         }
     }
 
+    private boolean isMemoryExhausted() {
+        return connection.memory.headroom() < 0;
+    }
+
     private void replaceConsumer(int newPrefetch) {
         prefetch = newPrefetch;
         holdsRefused = false;
@@ -171,7 +189,7 @@ final class Amqp091PeerReceiver extends Amqp091PeerAttachment implements PeerRec
         handler.beforeFlow(new Flow().setLinkCredit(prefetch));
         channel().replaceConsumer(requireNonNull(queue), prefetch);
         acknowledgeStored(); // their consumer is cancelled first, so they grant no credit
-        then(() -> {
+        channel().then(() -> {
             changing = false;
             handler.onFlow(new Flow());
             handler.onCapacityChanged();
@@ -213,34 +231,9 @@ final class Amqp091PeerReceiver extends Amqp091PeerAttachment implements PeerRec
     // ---- messages
 
     @Override
-    public void onDelivery(long tag, Content content, long bodyBytes, Runnable release) {
+    public void onDelivery(long tag, WireMessage content, long bodyBytes) {
         storing++;
         lastTag = tag;
-        add(new Arrival(() -> store(tag, content, bodyBytes), release));
-    }
-
-    @Override
-    public void onBodyPiece(byte[] piece, Runnable release) {
-        add(new Arrival(() -> append(piece), release));
-    }
-
-    private void add(Arrival arrival) {
-        if (isOpen()) {
-            arrivals.add(arrival);
-            processArrivals();
-        } else {
-            arrival.release.run();
-        }
-    }
-
-    private void processArrivals() {
-        while (!awaitsJournal && arrivals.poll() instanceof Arrival next) {
-            next.process.run();
-            next.release.run();
-        }
-    }
-
-    private void store(long tag, Content content, long bodyBytes) {
         Message message;
         try {
             message = decode(content, bodyBytes);
@@ -251,10 +244,13 @@ final class Amqp091PeerReceiver extends Amqp091PeerAttachment implements PeerRec
         if (hasReachedMaxHops(message)) {
             settlement(tag).accept(Accepted.getInstance());
             handler.onCapacityChanged();
-        } else if (bodyBytes == content.body().length) {
+        } else if (bodyBytes == content.body().length && (bodyBytes < MIN_SPILLED_BYTES || !isMemoryExhausted())) {
             publish(tag, message);
         } else {
             large = new LargeMessage(tag, message, bodyBytes, peer.session().bodies().openWriter(this));
+            if (content.body().length > 0) {
+                onBodyPiece(ByteBuffer.wrap(content.body()));
+            }
         }
     }
 
@@ -272,6 +268,22 @@ final class Amqp091PeerReceiver extends Amqp091PeerAttachment implements PeerRec
         } else {
             transfer.postpone(refusal);
         }
+        limitInput();
+    }
+
+    /**
+     * The prefetch counts messages, so larger ones than expected can exhaust the memory. The connection then pauses until
+     * they are stored. If they wait for a full queue, that would stop the other attachments, so this one ends instead.
+     */
+    private void limitInput() {
+        boolean exhausted = isOpen() && excessBytes > MAX_EXCESS_BYTES;
+        if (exhausted && (producer.parkedMessages() > 0 || !postponed.isEmpty())) {
+            close(new ErrorCondition(AmqpError.RESOURCE_LIMIT_EXCEEDED,
+                    "the messages that wait for the queue exceed the share of " + connection.memory.holder()
+                            + " in limits.connection-memory"));
+        } else {
+            connection.setPausing(this, exhausted || (awaitsJournal && isOpen()));
+        }
     }
 
     /**
@@ -281,12 +293,17 @@ final class Amqp091PeerReceiver extends Amqp091PeerAttachment implements PeerRec
     final class Transfer implements Consumer<@Nullable DeliveryState> {
         private final long tag;
         private final Message message;
+        private final long bytes;
+        private final long excess;
 
         private Transfer(long tag, Message message) {
             this.tag = tag;
             this.message = message;
+            this.bytes = message.memoryBytes();
+            this.excess = isMemoryExhausted() ? bytes : 0;
             message.retainBody();
-            connection.memory.acquire(message.memoryBytes());
+            connection.memory.acquire(bytes);
+            excessBytes += excess;
         }
 
         private void submit() {
@@ -304,7 +321,8 @@ final class Amqp091PeerReceiver extends Amqp091PeerAttachment implements PeerRec
         @Override
         public void accept(@Nullable DeliveryState outcome) {
             message.releaseBody();
-            connection.memory.release(message.memoryBytes());
+            connection.memory.release(bytes);
+            excessBytes -= excess;
             backoff.reset();
             refusal = postponed.isEmpty() ? "" : refusal;
             settlement(tag).accept(outcome);
@@ -317,11 +335,12 @@ final class Amqp091PeerReceiver extends Amqp091PeerAttachment implements PeerRec
         return all;
     }
 
-    private void append(byte[] piece) {
+    @Override
+    public void onBodyPiece(ByteBuffer piece) {
         if (!(large instanceof LargeMessage(long tag, Message header, long bodyBytes, BodyWriter writer))) {
             return; // the message is not stored
         }
-        awaitsJournal = !writer.write(ByteBuffer.wrap(piece));
+        awaitsJournal = !writer.write(piece);
         if (writer.length() == bodyBytes) {
             awaitsJournal = true;
             writer.finish(Callback.of(body -> peer.loop().execute(() -> {
@@ -333,13 +352,19 @@ final class Amqp091PeerReceiver extends Amqp091PeerAttachment implements PeerRec
                 onWritable();
             }), this::onFailed));
         }
+        limitInput();
     }
 
     @Override
     public void onWritable() {
         awaitsJournal = false;
         connection.setJournalWait(this, null);
-        processArrivals();
+        limitInput();
+    }
+
+    @Override
+    public void onFailed(BrokerError error) {
+        close(Amqp10Error.of(error).toCondition());
     }
 
     @Override
@@ -347,9 +372,8 @@ final class Amqp091PeerReceiver extends Amqp091PeerAttachment implements PeerRec
         connection.setJournalWait(this, reason);
     }
 
-    private Message decode(Content received, long bodyBytes) {
-        long limit =
-                Math.min(peer.environment().options().maxMessageBytes(), peer.session().producers().maxMessageBytes());
+    private Message decode(WireMessage received, long bodyBytes) {
+        long limit = peer.localMaxMessageBytes();
         if (bodyBytes > limit) {
             throw new IllegalArgumentException("a message exceeds the size limit of " + limit + " bytes");
         }
@@ -363,7 +387,7 @@ final class Amqp091PeerReceiver extends Amqp091PeerAttachment implements PeerRec
             exchange = local.exchange();
             key = Objects.requireNonNullElse(local.routingKey(), key);
         }
-        return connection.client.codec().decode(new Content(exchange, key, received.properties(), received.body()),
+        return Amqp091LinkCodec.decode(new WireMessage(exchange, key, received.properties(), received.body()),
                 peer.node(),
                 !(peer.entry().federated() instanceof FederatedResources upstream) || upstream.trustsUserId());
     }
@@ -383,8 +407,7 @@ final class Amqp091PeerReceiver extends Amqp091PeerAttachment implements PeerRec
     @Override
     void release() {
         acknowledgeStored();
-        arrivals.forEach(each -> each.release.run());
-        arrivals.clear();
+        connection.setPausing(this, false);
         retry.cancel();
         takePostponed().forEach(each -> each.accept(null));
         connection.setJournalWait(this, null);

@@ -2,22 +2,25 @@ package io.sluicemq.bridge;
 
 import static java.util.Objects.requireNonNull;
 
+import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.Callback;
 import io.sluicemq.api.consumer.ConsumerHandle;
 import io.sluicemq.api.consumer.Delivery;
-import io.sluicemq.api.link.Amqp091LinkClient.Content;
 import io.sluicemq.api.link.LinkDelivery;
 import io.sluicemq.api.message.BodyReader;
 import io.sluicemq.api.message.BodyStore;
 import io.sluicemq.api.message.ChunkedBody;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.base.LoopOwned;
+import io.sluicemq.protocol.amqp091.Amqp091LinkCodec;
+import io.sluicemq.protocol.amqp091.Amqp091MessageFormat;
+import io.sluicemq.protocol.amqp091.client.Publication;
+import io.sluicemq.protocol.amqp091.client.WireMessage;
 import io.sluicemq.protocol.amqp10.peer.PeerSender;
+import io.sluicemq.protocol.common.ClientError;
 import io.sluicemq.protocol.common.consumer.LargeMessageConverter;
-import io.sluicemq.protocol.common.conversion.BodyCodec;
 import io.sluicemq.protocol.common.conversion.BodyConversion;
 import io.sluicemq.protocol.common.conversion.ConvertedBody;
-import java.nio.ByteBuffer;
 import java.util.ArrayDeque;
 import java.util.Objects;
 import java.util.regex.Matcher;
@@ -26,9 +29,9 @@ import org.apache.qpid.protonj2.types.UnsignedLong;
 import org.apache.qpid.protonj2.types.messaging.Accepted;
 import org.apache.qpid.protonj2.types.messaging.Rejected;
 import org.apache.qpid.protonj2.types.messaging.Released;
+import org.apache.qpid.protonj2.types.transport.AmqpError;
 import org.apache.qpid.protonj2.types.transport.Attach;
 import org.apache.qpid.protonj2.types.transport.ErrorCondition;
-import org.apache.qpid.protonj2.types.transport.LinkError;
 import org.jspecify.annotations.Nullable;
 
 /** Publishes an attachment's deliveries in order, as mandatory messages, and reports their confirms as outcomes. */
@@ -38,23 +41,24 @@ final class Amqp091PeerSender extends Amqp091PeerAttachment implements PeerSende
     private static final Pattern SIZE_LIMIT = Pattern.compile("larger than (?:configured )?max size (\\d{1,18})");
 
     private final RouteSender handler;
+    private final Amqp091LinkCodec.PeerLimits limits;
     private final ArrayDeque<Delivery> unsent = new ArrayDeque<>(0);
     private @Nullable ConsumerHandle consumer;
     private long limit;
     private long dispatched;
     private long sentBytes;
 
-    // The large message that this attachment is converting, reading or writing.
-    private boolean sendsLarge;
-    private Runnable releaseLarge = () -> {};
-    private @Nullable BodyReader reader;
-    private @Nullable Content large;
-    private int chargedBytes;
-    private @Nullable Runnable memoryWait;
+    /** Abandons the conversion of the first unsent message; null if none is in progress. */
+    private @Nullable Runnable conversion;
+
+    /** The result of that conversion. */
+    private @Nullable Message converted;
 
     Amqp091PeerSender(Amqp091PeerConnection connection, RouteSender handler) {
         super(connection, handler);
         this.handler = handler;
+        this.limits = new Amqp091LinkCodec.PeerLimits(connection.config.peer().user(), connection.maxFrameBytes(),
+                peer.entry().shovel() == null);
     }
 
     @Override
@@ -77,7 +81,22 @@ final class Amqp091PeerSender extends Amqp091PeerAttachment implements PeerSende
 
     @Override
     public long remainingCredit() {
-        return Math.max(0, limit - dispatched);
+        return channel().isStopped() ? 0 : Math.max(0, limit - dispatched);
+    }
+
+    @Override
+    public @Nullable String blockedOn() {
+        if (channel().isStopped()) {
+            return "the peer has stopped it with channel.flow";
+        }
+        return connection.client().blockedReason() instanceof String reason && handler.unsettled() > 0
+                ? "the peer has blocked the connection: " + PeerProperties.printable(reason)
+                : null;
+    }
+
+    @Override
+    public void onFlowChanged() {
+        refreshState();
     }
 
     @Override
@@ -90,158 +109,113 @@ final class Amqp091PeerSender extends Amqp091PeerAttachment implements PeerSende
         dispatched++;
         if (isOpen()) {
             unsent.add(delivery);
-            sendUnsent();
+            channel().resumeOutput();
+            if (connection.client().blockedReason() != null) {
+                refreshState();
+            }
         } else {
             handler.onUnsent(delivery);
         }
     }
 
-    private void sendUnsent() {
-        while (!sendsLarge && unsent.peek() instanceof Delivery next) {
-            sendsLarge = next.message().chunks() != null || needsConversion(next.message());
-            if (!sendsLarge) {
-                publish(encode(next.message()));
-            } else {
-                connection.largeSenders.add(this);
-                if (connection.largeSenders.size() == 1) {
-                    startLarge();
-                }
+    @Override
+    public @Nullable Publication nextMessage() {
+        while (conversion == null && unsent.peek() instanceof Delivery delivery) {
+            Message message = Objects.requireNonNullElse(converted, delivery.message());
+            if (converted == null && LargeMessageConverter.isNeeded(message, Amqp091MessageFormat.INSTANCE)) {
+                convert(message);
+                return null;
+            }
+            unsent.remove();
+            converted = null;
+            try {
+                return publication(delivery, message, encode(delivery, message));
+            } catch (IllegalArgumentException e) {
+                releaseConverted(message);
+                requireNonNull(consumer).written(delivery.windowBytes());
+                handler.onOutcome(delivery,
+                        new Rejected().setError(new ErrorCondition(AmqpError.INVALID_FIELD, e.getMessage())));
             }
         }
+        return null;
     }
 
-    private boolean needsConversion(Message message) {
-        return LargeMessageConverter.isNeeded(message, connection.client.codec().format());
+    private void convert(Message message) {
+        var context = new BodyConversion.Context(peer.loop(), peer.session().conversions(),
+                Amqp091MessageFormat.INSTANCE, peer.localMaxMessageBytes());
+        conversion = BodyConversion.request(context, message, null, Callback.of(result -> {
+            conversion = null;
+            converted = result;
+            channel().resumeOutput();
+        }, error -> {
+            conversion = null;
+            close(new ErrorCondition(AmqpError.INTERNAL_ERROR,
+                    "cannot convert a message to AMQP 0-9-1: " + ClientError.of(error).description()));
+        }));
     }
 
-    private Content encode(Message message) {
-        Delivery delivery = unsent.element();
+    private WireMessage encode(Delivery delivery, Message message) {
         Amqp091Address to = route.linkQueue() == null ? address : Amqp091Address.parse(handler.addressOf(delivery));
         String key = Objects.requireNonNullElse(to.key(), route.linkQueue() == null ? message.routingKey() : "");
-        return connection.client.codec().encode((LinkDelivery) delivery, message, to.exchange(), key);
+        return Amqp091LinkCodec.encode((LinkDelivery) delivery, message, to.exchange(), key, limits);
     }
 
-    private void publish(Content content) {
-        Delivery delivery = unsent.remove();
-        int bytes = delivery.windowBytes();
-        delivery.releaseMessage();
-        channel().publish(content, confirmation -> {
-            if (isOpen()) {
-                handler.onOutcome(delivery, switch (confirmation) {
-                    case ACCEPTED -> Accepted.getInstance();
-                    case UNROUTABLE -> Released.getInstance();
-                    case REJECTED -> new Rejected();
-                });
+    private Publication publication(Delivery delivery, Message message, WireMessage encoded) {
+        BodyStore store = peer.session().bodies();
+        BodyReader reader = switch (message.chunks()) {
+            case null -> null;
+            case ConvertedBody body -> body.open(store, this);
+            case ChunkedBody body -> store.openReader(body, this);
+        };
+        return new Publication(encoded, reader, () -> {
+            if (reader != null) {
+                reader.close();
             }
-        });
-        then(() -> {
-            sentBytes += bytes;
-            requireNonNull(consumer).written(bytes);
-        });
-    }
-
-    // ---- large messages
-
-    private void startLarge() {
-        Message message = unsent.element().message();
-        if (needsConversion(message)) {
-            var context = new BodyConversion.Context(peer.loop(), peer.session().conversions(),
-                    (BodyCodec) connection.client.codec().format(), connection.maxBodyBytes());
-            releaseLarge = BodyConversion.request(context, message, null, Callback.of(this::read, error -> {
-                releaseLarge = () -> {};
-                onFailed(error);
-            }));
-        } else {
-            read(message);
-        }
-    }
-
-    private void read(Message message) {
-        releaseLarge = message.chunks() instanceof ConvertedBody converted ? converted::release : () -> {};
-        Content head = encode(message);
-        if (!(message.chunks() instanceof ChunkedBody chunks)) {
-            publish(head);
-            then(this::endLarge);
-        } else if (chunks.length() > connection.maxBodyBytes()) {
-            Delivery delivery = unsent.remove();
-            requireNonNull(consumer).written(delivery.windowBytes());
-            handler.onOutcome(delivery, new Rejected().setError(new ErrorCondition(LinkError.MESSAGE_SIZE_EXCEEDED,
-                    "a message exceeds the size limit of " + connection.maxBodyBytes() + " bytes")));
-            then(this::endLarge);
-        } else {
-            load(head, chunks);
-        }
-    }
-
-    private void load(Content head, ChunkedBody chunks) {
-        memoryWait = () -> peer.loop().execute(() -> {
+            releaseConverted(message);
+            delivery.releaseMessage();
             if (isOpen()) {
-                load(head, chunks);
+                sentBytes += delivery.windowBytes();
+                requireNonNull(consumer).written(delivery.windowBytes());
             }
-        });
-        if (connection.memory.acquireOrWait(chunks.length(), memoryWait)) {
-            chargedBytes = chunks.length();
-            large = new Content(head.exchange(), head.routingKey(), head.properties(), new byte[chunks.length()]);
-            BodyStore store = peer.session().bodies();
-            reader = chunks instanceof ConvertedBody converted
-                    ? converted.open(store, this)
-                    : store.openReader(chunks, this);
-            onReadable();
+        }, confirmation -> handler.onOutcome(delivery, switch (confirmation) {
+            case ACCEPTED -> Accepted.getInstance();
+            case UNROUTABLE -> Released.getInstance();
+            case REJECTED -> new Rejected();
+        }));
+    }
+
+    private static void releaseConverted(@Nullable Message message) {
+        if (message != null && message.chunks() instanceof ConvertedBody body) {
+            body.release();
         }
     }
 
     @Override
     public void onReadable() {
-        BodyReader in = requireNonNull(reader);
-        byte[] body = requireNonNull(large).body();
-        while (in.remaining() > 0) {
-            int offset = body.length - in.remaining();
-            ByteBuffer piece = in.read(in.remaining());
-            if (piece == null) {
-                return;
-            }
-            piece.get(piece.position(), body, offset, piece.remaining());
-        }
-        publish(requireNonNull(large));
-        then(this::endLarge);
-    }
-
-    private void endLarge() {
-        if (memoryWait != null) {
-            connection.memory.ledger().cancelWait(memoryWait);
-            connection.memory.release(chargedBytes);
-            memoryWait = null;
-            chargedBytes = 0;
-        }
-        if (reader != null) {
-            reader.close();
-        }
-        releaseLarge.run();
-        releaseLarge = () -> {};
-        reader = null;
-        large = null;
-        sendsLarge = false;
-        boolean hadTurn = equals(connection.largeSenders.peek());
-        connection.largeSenders.remove(this);
-        if (hadTurn && connection.largeSenders.peek() instanceof Amqp091PeerSender next) {
-            next.then(next::startLarge);
-        }
-        sendUnsent();
+        channel().resumeOutput();
     }
 
     @Override
-    public void onFailed(String reason) {
+    public void onFailed(BrokerError error) {
+        channel().onBodyFailed("cannot read a message body: " + ClientError.of(error).description());
+    }
+
+    @Override
+    public void onFailed(int replyCode, String reason) {
         Matcher size = SIZE_LIMIT.matcher(reason);
         if (size.find()) {
             connection.limitBodies(Long.parseLong(size.group(1)));
         }
-        super.onFailed(reason);
+        super.onFailed(replyCode, reason);
     }
 
     @Override
     void release() {
+        if (conversion != null) {
+            conversion.run();
+        }
+        releaseConverted(converted);
         unsent.forEach(handler::onUnsent);
         unsent.clear();
-        endLarge();
     }
 }

@@ -2,16 +2,15 @@ package io.sluicemq.bridge;
 
 import io.sluicemq.api.admin.BrokerAdmin;
 import io.sluicemq.api.auth.Authenticator;
-import io.sluicemq.api.link.Amqp091LinkClient;
 import io.sluicemq.api.link.LinkBroker;
 import io.sluicemq.api.link.OutboundConnector;
 import io.sluicemq.api.link.SaslClientExchange;
 import io.sluicemq.api.message.MessageFormat;
 import io.sluicemq.base.Loop;
+import io.sluicemq.base.resource.ResourceLedger;
 import io.sluicemq.protocol.amqp10.Amqp10Options;
 import java.time.Duration;
 import java.util.List;
-import org.jspecify.annotations.Nullable;
 
 /**
  * The services that bridges and federations use.
@@ -20,7 +19,7 @@ import org.jspecify.annotations.Nullable;
  * @param formats the formats of the messages that a SluiceMQ peer may send
  * @param jitterSeed makes retry intervals reproducible
  * @param absentPeerTimeout how long topic messages are collected for a disconnected peer; zero for no limit
- * @param amqp091 null if no entry uses that protocol
+ * @param connectionMemory is charged with the messages that AMQP 0-9-1 links have pulled, until they are stored
  */
 public record LinkEnvironment(
         LinkBroker broker,
@@ -33,4 +32,4 @@ public record LinkEnvironment(
         List<MessageFormat> formats,
         long jitterSeed,
         Duration absentPeerTimeout,
-        @Nullable Amqp091LinkClient amqp091) {}
+        ResourceLedger connectionMemory) {}

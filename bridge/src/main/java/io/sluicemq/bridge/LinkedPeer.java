@@ -73,6 +73,11 @@ final class LinkedPeer implements PeerConnection.Handler, RunningEntry {
 
         /** Called once, when the connection is closed and all its attachments are released. */
         void onClosed(LinkedPeer peer, String reason, boolean refused);
+
+        /** Returns null unless the peer can be another product. */
+        default @Nullable MessageIsolator isolator() {
+            return null;
+        }
     }
 
     /** Several remote queues may send to one local queue, but a local queue has one outgoing route. */
@@ -110,6 +115,7 @@ final class LinkedPeer implements PeerConnection.Handler, RunningEntry {
     /** Runs once the last route is removed. */
     private @Nullable Runnable afterRoutes;
     private boolean closing;
+    private @Nullable ErrorCondition closeError;
     private long openedMillis;
     private boolean announced;
     private long attachmentNames;
@@ -175,6 +181,22 @@ final class LinkedPeer implements PeerConnection.Handler, RunningEntry {
 
     long maxMessageBytes() {
         return maxMessageBytes;
+    }
+
+    long localMaxMessageBytes() {
+        return Math.min(environment().options().maxMessageBytes(), session().producers().maxMessageBytes());
+    }
+
+    /** Returns null for a SluiceMQ peer, which rejects each message individually. */
+    @Nullable
+    MessageIsolator isolator() {
+        return isForeign() ? listener.isolator() : null;
+    }
+
+    /** Returns the error that has ended the connection, or null. */
+    @Nullable
+    ErrorCondition closeError() {
+        return closeError;
     }
 
     long sent() {
@@ -266,10 +288,9 @@ final class LinkedPeer implements PeerConnection.Handler, RunningEntry {
         session = opened;
         operations = environment().broker().links(opened);
         operations().allowTakeoverFrom(engine::isRevoked);
-        long limit = Math.min(environment().options().maxMessageBytes(), opened.producers().maxMessageBytes());
         PeerProperties properties = new PeerProperties()
                 .put(PeerProperties.NODE, operations().nodeId())
-                .put(PeerProperties.MAX_MESSAGE_BYTES, limit);
+                .put(PeerProperties.MAX_MESSAGE_BYTES, localMaxMessageBytes());
         if (entry.configuredHere()) {
             entry.write(properties);
         }
@@ -526,6 +547,7 @@ final class LinkedPeer implements PeerConnection.Handler, RunningEntry {
 
     @Override
     public void onError(ErrorCondition error) {
+        closeError = error;
         if (running && !entry.configuredHere() && ENTRY_REMOVED.equals(error.getCondition())) {
             topics.retireQueues(queue -> true);
         }

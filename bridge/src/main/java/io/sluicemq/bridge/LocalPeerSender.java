@@ -92,9 +92,8 @@ final class LocalPeerSender extends Producer implements PeerSender {
         return sentBytes;
     }
 
-    /** Returns why the destination takes no messages, or null. */
-    @Nullable
-    String blockedOn() {
+    @Override
+    public @Nullable String blockedOn() {
         return blockedReason() instanceof BlockedReason reason ? ConnectionReport.blockedOn(reason) : null;
     }
 

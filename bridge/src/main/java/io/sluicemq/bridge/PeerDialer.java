@@ -20,6 +20,7 @@ import io.sluicemq.base.LoopOwned;
 import io.sluicemq.base.OneShotTimer;
 import io.sluicemq.base.PercentEncoding;
 import io.sluicemq.protocol.amqp10.OutboundLogin;
+import java.time.Duration;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Objects;
@@ -52,6 +53,7 @@ final class PeerDialer implements RunningEntry, OutboundConnector.ConnectHandler
     private final RetryBackoff backoff;
     private final OneShotTimer timer;
     private final LinkBlockRecorder blocks;
+    private final MessageIsolator isolator;
     private final Set<String> logged = new HashSet<>();
     /** How the current attempt connects, which is as configured unless the virtual host is on another shard. */
     private LinkPeerConfig target;
@@ -79,6 +81,7 @@ final class PeerDialer implements RunningEntry, OutboundConnector.ConnectHandler
         this.backoff = new RetryBackoff(
                 entry.maxRetryInterval(), engine.environment().jitterSeed() + entry.name().hashCode());
         this.timer = new OneShotTimer(loop);
+        this.isolator = new MessageIsolator(loop);
         this.blocks = new LinkBlockRecorder(
                 engine.environment().broker().blockingEpisodes(loop),
                 new Subject(config.virtualHost(), entry.policy().mode().kind(), entry.name()));
@@ -141,27 +144,23 @@ final class PeerDialer implements RunningEntry, OutboundConnector.ConnectHandler
     }
 
     private void connect() {
-        if (config.peer().amqp091()) {
-            hostname = hostnameFor(PeerDialect.RABBITMQ);
-            peer = new LinkedPeer(engine, entry, loop, address(), user, this);
-            if (isLocal()) {
-                LocalPeerConnection local = new LocalPeerConnection(peer, config, user);
-                abort = () -> local.close(null);
-                local.open();
-                return;
-            }
-            Amqp091PeerConnection connection = new Amqp091PeerConnection(peer, config, user);
-            abort = () -> connection.close(null);
-            connection.open(url());
-            return;
-        }
-        if (!isLocal()) {
+        if (isLocal() && config.peer().amqp091()) {
+            LocalPeerConnection local = new LocalPeerConnection(newPeer(PeerDialect.RABBITMQ), config, user);
+            abort = () -> local.close(null);
+            local.open();
+        } else if (!isLocal()) {
             dial();
         } else if (engine.shards() instanceof LinkEngine.Shards shards) {
             connectThrough(shards);
         } else {
             connectInProcess();
         }
+    }
+
+    private LinkedPeer newPeer(PeerDialect product) {
+        hostname = hostnameFor(product);
+        peer = new LinkedPeer(engine, entry, loop, address(), user, this);
+        return peer;
     }
 
     private void connectThrough(LinkEngine.Shards shards) {
@@ -199,18 +198,32 @@ final class PeerDialer implements RunningEntry, OutboundConnector.ConnectHandler
     @Override
     public ProtocolEngine onConnected(TransportConnection connected) {
         abort = connected::abort;
-        hostname = hostnameFor(dialect);
-        peer = new LinkedPeer(engine, entry, loop, address(), user, this);
+        ProtocolEngine protocol = config.peer().amqp091()
+                ? new Amqp091PeerConnection(newPeer(PeerDialect.RABBITMQ), config, user, connected).open()
+                : initiateAmqp10(connected, newPeer(dialect));
+        if (stopped) {
+            connected.abort();
+        }
+        return protocol;
+    }
+
+    private ProtocolEngine initiateAmqp10(TransportConnection connected, LinkedPeer linked) {
         OutboundLogin login = new OutboundLogin(
                 connected.name() + " " + entry.name(), config.virtualHost(), user, hostname,
                 offered -> target.urls().isEmpty()
                         ? engine.inProcessLogin()
                         : engine.environment().sasl().begin(target, offered, loop));
-        ProtocolEngine protocol = engine.protocol().initiate(connected, login, peer);
-        if (stopped) {
-            connected.abort();
-        }
-        return protocol;
+        return engine.protocol().initiate(connected, login, linked);
+    }
+
+    @Override
+    public Duration timeout() {
+        return Duration.ofMillis(target.timeouts().connectMillis());
+    }
+
+    @Override
+    public @Nullable MessageIsolator isolator() {
+        return isLocal() ? null : isolator;
     }
 
     @Override

@@ -251,6 +251,11 @@ final class QueueRoute {
         }
     }
 
+    /** Shortens the next back-off, because the cause of the failure is gone. */
+    void resetBackoff() {
+        backoff.reset();
+    }
+
     private void recover() {
         backoff.reset();
         if (failure != null) {

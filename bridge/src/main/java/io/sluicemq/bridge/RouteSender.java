@@ -72,6 +72,7 @@ final class RouteSender extends RouteAttachment implements PeerSender.Handler, L
 
     private final Purpose purpose;
     private final boolean numbered;
+    private final MessageIsolator.@Nullable Prober prober;
 
     /** Null unless the attachment sends from a link queue, and after a flow frame was refused. */
     private @Nullable InterestCodec interestCodec;
@@ -112,6 +113,9 @@ final class RouteSender extends RouteAttachment implements PeerSender.Handler, L
         this.purpose = purpose;
         this.numbered = purpose == Purpose.RESOLVE || peer.numbersMessages() && !route.carriesReplies();
         this.interestCodec = route.linkQueue() == null ? null : new InterestCodec();
+        this.prober = peer.isolator() instanceof MessageIsolator isolator
+                ? isolator.open(route.queue(), probe -> attachment().deliver(probe))
+                : null;
     }
 
     private PeerSender attachment() {
@@ -141,6 +145,9 @@ final class RouteSender extends RouteAttachment implements PeerSender.Handler, L
         boolean ending = isEnded() || isStopping();
         if (ending && started && !finished) {
             consumer().limit(0); // before settling, so that requeued messages are not dispatched again
+        }
+        if (prober != null && prober.judge() instanceof MessageIsolator.Verdict verdict) {
+            refuseProbe(verdict);
         }
         settle();
         if (ending) {
@@ -306,7 +313,8 @@ final class RouteSender extends RouteAttachment implements PeerSender.Handler, L
 
     @Override
     public long dispatchLimit() {
-        return isStopping() || purpose == Purpose.RESOLVE ? 0 : settled + peer.entry().policy().prefetchSize();
+        int window = prober != null && prober.isActive() ? 1 : peer.entry().policy().prefetchSize();
+        return isStopping() || purpose == Purpose.RESOLVE ? 0 : settled + window;
     }
 
     @Override
@@ -320,7 +328,7 @@ final class RouteSender extends RouteAttachment implements PeerSender.Handler, L
             route.setState(LinkState.NO_DEMAND, List.of());
         } else if (remoteState != null) {
             route.setState(remoteState, remoteReasons);
-        } else if (attachment instanceof LocalPeerSender local && local.blockedOn() instanceof String reason) {
+        } else if (attachment().blockedOn() instanceof String reason) {
             route.setState(LinkState.NO_CREDIT, List.of("the link is blocked: " + reason));
         } else if (peer.isForeign() && credit() == 0 && unsettled() == 0) {
             route.setState(LinkState.NO_CREDIT, List.of("the peer grants no credit"));
@@ -344,7 +352,11 @@ final class RouteSender extends RouteAttachment implements PeerSender.Handler, L
     @Override
     public void deliver(Delivery delivery) {
         dispatched++;
-        attachment().deliver(delivery);
+        if (prober != null && prober.isActive()) {
+            prober.send(delivery);
+        } else {
+            attachment().deliver(delivery);
+        }
     }
 
     private static LinkDelivery ofLink(Delivery delivery) {
@@ -402,10 +414,11 @@ final class RouteSender extends RouteAttachment implements PeerSender.Handler, L
             route.onTransferred(error() == null);
             settleLater(delivery, Outcome.ACCEPTED);
         } else if (cause != null && MESSAGE_ERRORS.contains(cause.getCondition())) {
-            route.onMessageRefused(describe(cause));
-            ofLink(delivery).setRefusal(describe(cause));
-            settleLater(delivery, Outcome.REJECTED);
+            refuse(delivery, cause, Outcome.REJECTED);
         } else {
+            if (prober != null) {
+                prober.onFailure(cause, unsettled());
+            }
             if (cause != null) {
                 fail(cause);
             } else if (peer.isForeign()) {
@@ -414,6 +427,21 @@ final class RouteSender extends RouteAttachment implements PeerSender.Handler, L
                 stop(); // an earlier refusal has stopped the sequence
             }
             settleLater(delivery, outcome == null ? Outcome.REQUEUED : Outcome.RELEASED);
+        }
+    }
+
+    private void refuse(Delivery delivery, ErrorCondition cause, Outcome outcome) {
+        route.onMessageRefused(describe(cause));
+        ofLink(delivery).setRefusal(describe(cause));
+        settleLater(delivery, outcome);
+    }
+
+    /** The next connection would send a message again that this one has only skipped. */
+    private void refuseProbe(MessageIsolator.Verdict verdict) {
+        settlements.removeIf(each -> ofLink(each.delivery()).equals(verdict.delivery()));
+        refuse(verdict.delivery(), verdict.cause(), peer.closeError() == null ? Outcome.REJECTED : Outcome.POISONED);
+        if (verdict.definite()) {
+            route.resetBackoff();
         }
     }
 
@@ -426,6 +454,9 @@ final class RouteSender extends RouteAttachment implements PeerSender.Handler, L
     }
 
     private void settleLater(Delivery delivery, Outcome outcome) {
+        if (prober != null && outcome != Outcome.RELEASED && outcome != Outcome.REQUEUED) {
+            prober.onSettled(ofLink(delivery), true);
+        }
         if (!finished) {
             settlements.add(new Settlement(delivery, outcome));
             schedule();
@@ -437,7 +468,12 @@ final class RouteSender extends RouteAttachment implements PeerSender.Handler, L
             List<Settlement> batch = settlements;
             settlements = new ArrayList<>();
             settled += batch.size();
-            batch.forEach(each -> each.delivery().settle(each.outcome()));
+            for (Settlement each : batch) {
+                if (prober != null) {
+                    prober.onSettled(ofLink(each.delivery()), false);
+                }
+                each.delivery().settle(each.outcome());
+            }
         }
     }
 
@@ -457,6 +493,14 @@ final class RouteSender extends RouteAttachment implements PeerSender.Handler, L
     }
 
     // ---- shutdown
+
+    @Override
+    public void onEnded(@Nullable ErrorCondition cause) {
+        if (prober != null) {
+            prober.onFailure(cause != null ? cause : peer.closeError(), unsettled());
+        }
+        super.onEnded(cause);
+    }
 
     private void finish() {
         if (consumer != null && !finished) {
@@ -483,6 +527,9 @@ final class RouteSender extends RouteAttachment implements PeerSender.Handler, L
     @Override
     public void onCancelled(String reason) {
         finished = true;
+        if (prober != null) {
+            prober.forget();
+        }
         stop(); // the queue was deleted, or a newer connection took over
     }
 

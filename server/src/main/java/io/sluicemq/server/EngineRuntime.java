@@ -30,7 +30,6 @@ import io.sluicemq.server.data.DataDirectory;
 import io.sluicemq.server.data.DataDirectoryException;
 import io.sluicemq.server.data.JournalLoader;
 import io.sluicemq.server.data.SegmentQuarantine;
-import io.sluicemq.server.rabbitmq.RabbitMqLinkClient;
 import io.sluicemq.shard.catalog.LocalShard;
 import io.sluicemq.shard.control.ShardMesh;
 import io.sluicemq.store.Journal;
@@ -156,8 +155,7 @@ final class EngineRuntime {
         links = new LinkEngine(new LinkEnvironment(
                 engine, operations, authenticator, Amqp10Provider.options(factory.settings()), loops.all(),
                 linkConnector, linkLogins, factory.formats(), System.nanoTime(),
-                config.limits().absentPeerTimeout(),
-                new RabbitMqLinkClient(factory.settings().handshakeTimeout(), engine.connectionMemory())));
+                config.limits().absentPeerTimeout(), engine.connectionMemory()));
         protocolFactory = factory;
         messagingProtocols = factory.create(engine, authenticator);
         protocols = factory.withWebSocket(messagingProtocols);

@@ -194,8 +194,9 @@ public final class TcpConnector implements OutboundConnector {
             }
             channel = socket;
             socket.closeFuture().addListener(_ -> account.close());
+            Duration limit = handler.timeout().isZero() ? timeout : handler.timeout();
             timer = loop.scheduleTimeout(
-                    timeout.toNanos(), () -> abandon(socket, "timeout after " + OptionType.DURATION.format(timeout)));
+                    limit.toNanos(), () -> abandon(socket, "timeout after " + OptionType.DURATION.format(limit)));
             loops.configure(socket, OPTIONS);
             socket.config().setConnectTimeoutMillis(0);
             socket.pipeline().addLast(new Handshake(socket, account));

@@ -10,6 +10,8 @@ import java.util.List;
  *   <li>{@code RELEASED} and {@code RETURNED}: the peer has certainly not stored the message. It is requeued.
  *   <li>{@code REJECTED}: the peer refuses this message. It is dead-lettered if the queue has
  *       a dead-letter address. Otherwise, as for the {@code ELSEWHERE} outcomes, this session's link skips it.
+ *   <li>{@code POISONED}: the peer ends the connection for this message. Like {@code REJECTED}, but the link's later
+ *       sessions skip it too, until the broker restarts.
  *   <li>{@code REQUEUED}: the result is unknown. A numbered message stays in doubt.
  * </ul>
  *

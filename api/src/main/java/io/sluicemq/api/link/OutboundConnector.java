@@ -3,6 +3,7 @@ package io.sluicemq.api.link;
 import io.sluicemq.api.transport.ProtocolEngine;
 import io.sluicemq.api.transport.TransportConnection;
 import io.sluicemq.base.Loop;
+import java.time.Duration;
 
 /** Opens connections to other brokers. */
 public interface OutboundConnector {
@@ -21,5 +22,10 @@ public interface OutboundConnector {
 
         /** @param reason a phrase without the URL, such as {@code connection refused} */
         void onConnectFailed(String reason);
+
+        /** Returns the limit for the TCP and TLS handshakes with each address; zero for that of the connector. */
+        default Duration timeout() {
+            return Duration.ZERO;
+        }
     }
 }

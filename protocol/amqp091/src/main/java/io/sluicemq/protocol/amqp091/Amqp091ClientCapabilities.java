@@ -1,5 +1,6 @@
 package io.sluicemq.protocol.amqp091;
 
+import io.sluicemq.protocol.amqp091.client.Amqp091Client;
 import java.util.Locale;
 import java.util.Map;
 import java.util.regex.Pattern;
@@ -40,7 +41,7 @@ record Amqp091ClientCapabilities(
                 text(properties, "instance"),
                 capabilities,
                 qpid,
-                qpid || rabbit);
+                qpid || rabbit || product.equals(Amqp091Client.PRODUCT));
     }
 
     private static String text(Map<String, @Nullable Object> properties, String name) {

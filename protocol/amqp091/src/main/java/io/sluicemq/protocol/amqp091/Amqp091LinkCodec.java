@@ -2,25 +2,27 @@ package io.sluicemq.protocol.amqp091;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
-import io.sluicemq.api.link.Amqp091LinkClient;
-import io.sluicemq.api.link.Amqp091LinkClient.Content;
 import io.sluicemq.api.link.LinkDelivery;
 import io.sluicemq.api.message.Message;
-import io.sluicemq.api.message.MessageFormat;
 import io.sluicemq.api.message.PortableMessage;
 import io.sluicemq.api.topology.PublishDestination;
+import io.sluicemq.protocol.amqp091.client.WireMessage;
 import io.sluicemq.protocol.amqp091.codec.BasicProperties;
 import io.sluicemq.protocol.amqp091.codec.BasicPropertiesEditor;
 import io.sluicemq.protocol.amqp091.codec.BasicProperty;
+import io.sluicemq.protocol.amqp091.codec.FrameEncoder;
 import io.sluicemq.protocol.amqp091.codec.ProtocolFaultException;
+import io.sluicemq.protocol.amqp091.codec.ServerFrameDecoder;
+import io.sluicemq.protocol.amqp091.codec.UndecodedHeaders;
 import io.sluicemq.protocol.common.conversion.CommaSeparatedList;
 import io.sluicemq.protocol.common.jms.JmsRules;
 import java.util.Arrays;
 import java.util.List;
 import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
 
 /** Transfers messages over an AMQP 0-9-1 link, with the path in a header. Stateless. */
-public final class Amqp091LinkCodec implements Amqp091LinkClient.Codec {
+public final class Amqp091LinkCodec {
 
     private static final String PATH = "x-opt-sluice-path";
 
@@ -28,16 +30,40 @@ public final class Amqp091LinkCodec implements Amqp091LinkClient.Codec {
     private static final int MAX_EARLIER_NODES = 16;
     private static final int MAX_NODE_BYTES = 512;
 
-    @Override
-    public MessageFormat format() {
-        return Amqp091MessageFormat.INSTANCE;
+    /**
+     * What the peer accepts.
+     *
+     * @param user the only user-id that it accepts; null for none
+     * @param frameMax in bytes, including the framing
+     * @param needsPath whether a message must be refused if only its path does not fit the frame
+     */
+    public record PeerLimits(@Nullable String user, int frameMax, boolean needsPath) {}
+
+    private Amqp091LinkCodec() {}
+
+    /**
+     * Returns the message to publish. Its body is empty if {@code message} has chunks.
+     *
+     * @param message the delivery's message, or the result of converting its large body
+     * @throws IllegalArgumentException with the reason, if the message cannot be sent to the peer
+     */
+    public static WireMessage encode(
+            LinkDelivery delivery, Message message, String exchange, String routingKey, PeerLimits limits) {
+        if (!PublishDestination.fits(exchange)) {
+            throw new IllegalArgumentException("the name of a message's exchange is too long for AMQP 0-9-1");
+        }
+        try {
+            return convert(delivery, message, exchange, routingKey, limits);
+        } catch (IllegalArgumentException | ProtocolFaultException e) {
+            throw new IllegalArgumentException("cannot send a message over AMQP 0-9-1: " + e.getMessage(), e);
+        }
     }
 
-    @Override
-    public Content encode(LinkDelivery delivery, Message message, String exchange, String routingKey) {
+    private static WireMessage convert(
+            LinkDelivery delivery, Message message, String exchange, String routingKey, PeerLimits limits) {
         byte[] header;
         byte[] body = {};
-        if (message.format() == format()) {
+        if (message.format() == Amqp091MessageFormat.INSTANCE) {
             header = DeliveryHeaderEncoder.of(delivery);
             body = message.chunks() == null ? message.body() : body;
         } else {
@@ -56,14 +82,34 @@ public final class Amqp091LinkCodec implements Amqp091LinkClient.Codec {
         if (PublishMetadata.expiryTime(properties) > 0 && message.ttlMillis() != Message.NO_TTL) {
             editor.set(BasicProperty.EXPIRATION, Long.toString(message.ttlMillis()));
         }
-        return new Content(exchange, PublishDestination.truncate(routingKey), editor.build().bytes(), body);
+        if (properties.userId() instanceof String user && !user.equals(limits.user())) {
+            editor.remove(BasicProperty.USER_ID); // RabbitMQ would close the channel
+        }
+        BasicProperties sent = editor.build();
+        if (!limits.needsPath() && FrameEncoder.contentHeaderLength(sent.bytes()) > limits.frameMax()) {
+            sent = sent.edit().removeHeader(PATH).build();
+        }
+        int frameBytes = FrameEncoder.contentHeaderLength(sent.bytes());
+        if (frameBytes > limits.frameMax()) {
+            throw new IllegalArgumentException("its properties need a frame of " + frameBytes
+                    + " bytes, and the peer's frame-max is " + limits.frameMax());
+        }
+        return new WireMessage(exchange, PublishDestination.truncate(routingKey), sent.bytes(), body);
     }
 
-    @Override
-    public Message decode(Content content, String peerNode, boolean keepUserId) {
+    /**
+     * Creates the local message. It keeps an invalid expiration or CC header, which then has no effect.
+     *
+     * @throws IllegalArgumentException with the reason, if the properties are malformed or too large
+     */
+    public static Message decode(WireMessage content, String peerNode, boolean keepUserId) {
+        if (content.properties().length == 0) {
+            throw new IllegalArgumentException("a message's properties are missing or exceed the size limit of "
+                    + ServerFrameDecoder.MAX_PAYLOAD_BYTES + " bytes");
+        }
         BasicProperties properties;
         try {
-            properties = BasicProperties.of(content.properties());
+            properties = UndecodedHeaders.read(content.properties());
         } catch (ProtocolFaultException e) {
             throw new IllegalArgumentException(e.getMessage(), e);
         }
@@ -73,14 +119,12 @@ public final class Amqp091LinkCodec implements Amqp091LinkClient.Codec {
             properties = editor.build();
         }
         PublishMetadata metadata = PublishMetadata.of(properties, null, false);
-        if (metadata.error() != null) {
-            throw new IllegalArgumentException(metadata.error());
-        }
         Stream<String> earlier = properties.header(PATH) instanceof String path
                 ? CommaSeparatedList.split(path).stream().filter(node -> node.getBytes(UTF_8).length <= MAX_NODE_BYTES)
                         .limit(MAX_EARLIER_NODES)
                 : Stream.empty();
-        return new Message(format(), content.exchange(), content.routingKey(), metadata.ccKeys(), metadata.header(),
+        return new Message(Amqp091MessageFormat.INSTANCE, PublishDestination.truncate(content.exchange()),
+                PublishDestination.truncate(content.routingKey()), metadata.ccKeys(), metadata.header(),
                 content.body(),
                 properties.persistent(), properties.priority(), metadata.ttlMillis(), null)
                 .group(metadata.group()).forwarded(Stream.concat(earlier, Stream.of(peerNode)).toList(), List.of());

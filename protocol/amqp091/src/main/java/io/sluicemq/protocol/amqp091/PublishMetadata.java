@@ -43,7 +43,8 @@ record PublishMetadata(
     private static final String BCC = "BCC";
 
     /**
-     * @param user the publisher, which the user-id property must match; null if a linked broker has checked it
+     * @param user the publisher, which the user-id property must match; null if a linked broker has accepted the
+     *     message, which then has no error
      * @param qpidJms whether the client is Qpid JMS, which sends the expiration as an absolute time
      */
     static PublishMetadata of(BasicProperties properties, @Nullable UserPrincipal user, boolean qpidJms) {
@@ -66,17 +67,18 @@ record PublishMetadata(
             // Qpid JMS sends the user of its URL, also if the login did not use it.
             forwarded = properties.edit().remove(BasicProperty.USER_ID).build();
         }
-        long expiration = expiration(properties);
+        boolean strict = user != null;
+        long expiration = expiration(properties, strict);
         boolean date = qpidJms && expiration >= MIN_EPOCH_MILLIS;
         boolean never = qpidJms && expiration == 0;
         List<String> ccKeys = List.of();
         List<String> bccKeys = List.of();
         DuplicateId duplicateId = null;
         if (properties.has(BasicProperty.HEADERS)) {
-            ccKeys = keys(properties, "CC");
+            ccKeys = keys(properties, "CC", strict);
             duplicateId = DuplicateId.ofHeader(properties.header(DuplicateId.HEADER));
             if (properties.hasHeader(BCC)) {
-                bccKeys = keys(properties, BCC);
+                bccKeys = keys(properties, BCC, strict);
                 forwarded = forwarded.edit().removeHeader(BCC).build();
             }
         }
@@ -96,7 +98,7 @@ record PublishMetadata(
                 null);
     }
 
-    private static long expiration(BasicProperties properties) {
+    private static long expiration(BasicProperties properties, boolean strict) {
         String text = properties.expiration();
         if (text == null) {
             return Message.NO_TTL;
@@ -105,35 +107,35 @@ record PublishMetadata(
         for (int i = 0; i < text.length() && digits; i++) {
             digits = text.charAt(i) >= '0' && text.charAt(i) <= '9';
         }
-        if (!digits) {
+        if (!digits && strict) {
             throw new InvalidPropertyException("invalid expiration '" + text + "': not a number of milliseconds");
         }
-        return Long.parseLong(text);
+        return digits ? Long.parseLong(text) : Message.NO_TTL;
     }
 
     /** Returns the absolute expiry time that Qpid JMS sends in the expiration property, or 0. */
     static long expiryTime(BasicProperties properties) {
-        try {
-            long expiration = expiration(properties);
-            return expiration >= MIN_EPOCH_MILLIS ? expiration : 0;
-        } catch (InvalidPropertyException e) {
-            return 0; // a message from a linked broker is not validated
-        }
+        long expiration = expiration(properties, false);
+        return expiration >= MIN_EPOCH_MILLIS ? expiration : 0;
     }
 
-    private static List<String> keys(BasicProperties properties, String name) {
+    private static List<String> keys(BasicProperties properties, String name, boolean strict) {
         if (!properties.hasHeader(name)) {
             return List.of();
         }
         if (!(properties.header(name) instanceof List<?> list)) {
-            throw notAList(name);
+            if (strict) {
+                throw notAList(name);
+            }
+            return List.of();
         }
         List<String> keys = new ArrayList<>(list.size());
         for (Object key : list) {
-            if (!(key instanceof String text)) {
+            if (key instanceof String text) {
+                keys.add(text);
+            } else if (strict) {
                 throw notAList(name);
             }
-            keys.add(text);
         }
         return List.copyOf(keys);
     }

@@ -96,7 +96,7 @@ final class SimulatedNode {
                 (peer, offered, loop) -> login,
                 formats,
                 random.nextLong(),
-                Duration.ZERO, null));
+                Duration.ZERO, engine.connectionMemory()));
         simulation.onStarted(this);
     }
 

@@ -46,6 +46,7 @@ final class ForwardingConsumer extends QueueConsumer {
         this.link = spec;
         this.newPath = List.of(client.node());
         this.skipped = client.skipped();
+        links.copyPoisoned(spec.link(), skipped);
         this.onExcluded = () -> links.queue().loop().send(client.loop(), client.target()::onExcludedByPath);
         this.sources = spec.sources();
         this.mayReturn = sources.stream().anyMatch(DemandSource::takesAll)
@@ -134,8 +135,12 @@ final class ForwardingConsumer extends QueueConsumer {
         return path;
     }
 
-    void skip(QueueEntry entry) {
+    /** @param poisoned whether the link's later connections must skip the message too */
+    void skip(QueueEntry entry, boolean poisoned) {
         skipped.add(key(entry));
+        if (poisoned && links.poisoned(link.link()).size() < MAX_SKIPPED / 2) {
+            links.poisoned(link.link()).add(key(entry));
+        }
     }
 
     private boolean isSkipped(QueueEntry entry) {

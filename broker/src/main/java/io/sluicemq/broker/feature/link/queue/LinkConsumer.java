@@ -169,7 +169,7 @@ public final class LinkConsumer {
     }
 
     private void refuse(QueueEntry entry, List<DeadLetterEvent> deaths, String reason) {
-        Outcome outcome = refused(entry, deaths, reason);
+        Outcome outcome = refused(entry, deaths, reason, false);
         entry.releaseMessage();
         entry.settle(outcome);
         if (!closed) {
@@ -247,24 +247,25 @@ public final class LinkConsumer {
             case ACCEPTED, SENT, MOVED, DELETED, FILTERED -> outcome;
             case RELEASED, RETURNED, REQUEUED -> Outcome.RELEASED;
             case REJECTED, DEAD_LETTERED, POISONED, UNDELIVERABLE ->
-                refused(entry, delivery.deaths, delivery.refusal);
-            case RELEASED_ELSEWHERE, RETURNED_ELSEWHERE, REQUEUED_ELSEWHERE -> skip(entry);
+                refused(entry, delivery.deaths, delivery.refusal, outcome == Outcome.POISONED);
+            case RELEASED_ELSEWHERE, RETURNED_ELSEWHERE, REQUEUED_ELSEWHERE -> skip(entry, false);
         };
     }
 
     /** A message that dead-lettering has already led back to this queue is skipped, or it would circulate forever. */
-    private Outcome refused(QueueEntry entry, List<DeadLetterEvent> deaths, @Nullable String refusal) {
+    private Outcome refused(QueueEntry entry, List<DeadLetterEvent> deaths, @Nullable String refusal,
+            boolean poisoned) {
         DeadLetterEvent.Reason reason = DeadLetterEvent.Reason.REJECTED;
         boolean cycle = deaths.stream().anyMatch(each -> each.reason() == reason && each.queue().equals(spec.queue()));
         if (cycle || links.queue().options().deadLetterExchange() == null) {
-            return skip(entry);
+            return skip(entry, poisoned);
         }
         entry.setRejection(RejectionDetails.of(refusal));
         return Outcome.REJECTED;
     }
 
-    private Outcome skip(QueueEntry entry) {
-        consumer.skip(entry);
+    private Outcome skip(QueueEntry entry, boolean poisoned) {
+        consumer.skip(entry, poisoned);
         return Outcome.RELEASED;
     }
 

@@ -12,12 +12,14 @@ import io.sluicemq.broker.queue.entry.MessageObserver;
 import io.sluicemq.broker.queue.entry.QueueConsumer;
 import io.sluicemq.broker.queue.entry.QueueEntry;
 import io.sluicemq.broker.recovery.CheckpointChunkType;
+import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.function.BiConsumer;
 import java.util.function.Consumer;
 import java.util.function.Predicate;
+import org.agrona.collections.LongHashSet;
 
 /** A queue's outbound transfer sequences and demand watches. A queue that no link uses has no instance. */
 @LoopOwned
@@ -30,6 +32,9 @@ public final class QueueLinks implements MessageObserver {
 
     /** The last sequence number. All sequences share it, so an idle sequence needs no state. */
     private long lastNumber;
+
+    /** The messages for which a peer has ended the connection and that were not dead-lettered, by link. */
+    private final Map<String, LongHashSet> poisoned = new HashMap<>(0);
 
     private final DemandTracker demand;
 
@@ -57,6 +62,16 @@ public final class QueueLinks implements MessageObserver {
 
     void remove(String link, OutboundSequence idle) {
         sequences.remove(link, idle);
+    }
+
+    LongHashSet poisoned(String link) {
+        return poisoned.computeIfAbsent(link, _ -> new LongHashSet());
+    }
+
+    void copyPoisoned(String link, LongHashSet skipped) {
+        if (poisoned.get(link) instanceof LongHashSet messages) {
+            skipped.addAll(messages);
+        }
     }
 
     long lastNumber() {

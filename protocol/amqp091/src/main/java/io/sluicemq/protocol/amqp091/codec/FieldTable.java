@@ -102,7 +102,7 @@ public final class FieldTable {
         return start + size;
     }
 
-    private static boolean skipValue(byte[] bytes, int from, int valueEnd, int depth) {
+    static boolean skipValue(byte[] bytes, int from, int valueEnd, int depth) {
         int body = from + 1 + Integer.BYTES;
         return switch (bytes[from]) {
             case 'A' -> skipArray(bytes, body, valueEnd, depth + 1);

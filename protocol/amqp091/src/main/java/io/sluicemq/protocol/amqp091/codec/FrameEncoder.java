@@ -254,14 +254,14 @@ public final class FrameEncoder {
     }
 
     /** Begins a method frame whose size is not known yet. */
-    private static int begin(ByteBuf out, int channel, int method) {
+    static int begin(ByteBuf out, int channel, int method) {
         int frame = out.writerIndex();
         prefix(out, FrameFormat.METHOD, channel, 0);
         out.writeInt(method);
         return frame;
     }
 
-    private static void end(ByteBuf out, int frame) {
+    static void end(ByteBuf out, int frame) {
         out.setInt(frame + FrameFormat.PREFIX - Integer.BYTES, out.writerIndex() - frame - FrameFormat.PREFIX);
         out.writeByte(FrameFormat.END);
     }
@@ -291,7 +291,7 @@ public final class FrameEncoder {
         end(out, frame);
     }
 
-    private static void shortString(ByteBuf out, String value) {
+    static void shortString(ByteBuf out, String value) {
         out.writeBytes(ShortString.encode(value));
     }
 
@@ -301,7 +301,7 @@ public final class FrameEncoder {
         out.writeByte(bytes.length).writeBytes(bytes);
     }
 
-    private static void longString(ByteBuf out, byte[] bytes) {
+    static void longString(ByteBuf out, byte[] bytes) {
         out.writeInt(bytes.length).writeBytes(bytes);
     }
 

@@ -1,17 +1,20 @@
 package io.sluicemq.protocol.amqp091.codec;
 
+import java.nio.charset.StandardCharsets;
 import java.util.Arrays;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
 /** A reusable cursor over one method's arguments. Reading past the end of the payload is a 502. */
-final class MethodArgumentReader {
+public final class MethodArgumentReader {
 
     private static final byte[] EMPTY = {};
 
     private byte[] bytes = EMPTY;
     private int position;
     private int end;
+
+    MethodArgumentReader() {}
 
     /** Starts reading {@code source[from, to)}. */
     MethodArgumentReader reset(byte[] source, int from, int to) {
@@ -22,18 +25,29 @@ final class MethodArgumentReader {
     }
 
     /** Reads an unsigned octet, or up to eight bit fields. */
-    int octet() {
+    public int octet() {
         return bytes[advance(1)] & 0xFF;
     }
 
     /** Reads an unsigned 16-bit integer. */
-    int shortUint() {
+    public int shortUint() {
         return FieldTable.shortAt(bytes, advance(Short.BYTES));
     }
 
     /** Reads an unsigned 32-bit integer. */
-    long longUint() {
+    public long longUint() {
         return Integer.toUnsignedLong(FieldTable.intAt(bytes, advance(Integer.BYTES)));
+    }
+
+    public long longLong() {
+        return FieldTable.longAt(bytes, advance(Long.BYTES));
+    }
+
+    /** Reads a short string, and replaces invalid UTF-8 with U+FFFD. */
+    public String text() {
+        int from = position;
+        position = FieldTable.shortStringEnd(bytes, from, end);
+        return new String(bytes, from + 1, position - from - 1, StandardCharsets.UTF_8);
     }
 
     String shortString() {
@@ -46,7 +60,7 @@ final class MethodArgumentReader {
         return text;
     }
 
-    byte[] longString() {
+    public byte[] longString() {
         int from = position;
         position = FieldTable.blockEnd(bytes, from, end);
         return Arrays.copyOfRange(bytes, from + Integer.BYTES, position);

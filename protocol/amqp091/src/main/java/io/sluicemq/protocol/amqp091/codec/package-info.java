@@ -1,5 +1,5 @@
 /**
- * The server-side AMQP 0-9-1 wire codec. Has no channel state and uses no threads, clocks or logging.
+ * The AMQP 0-9-1 wire codec. Has no channel state and uses no threads, clocks or logging.
  *
  * <p>{@link ProtocolHeader} classifies the first eight bytes. A {@link FrameDecoder} then validates individual frames
  * and passes them to a {@link FrameHandler}, which checks their sequence. Hot-path frames are passed as primitives and
@@ -10,6 +10,8 @@
  * names. {@link BasicProperties} are validated once, decoded lazily and forwarded unchanged;
  * {@link BasicPropertiesEditor} creates modified copies. {@link FieldTable} uses RabbitMQ's type codes, which differ
  * from the specification's.
+ *
+ * <p>A link to another broker uses {@link ServerFrameDecoder} and {@link ClientFrameEncoder} for the other direction.
  */
 @NullMarked
 package io.sluicemq.protocol.amqp091.codec;

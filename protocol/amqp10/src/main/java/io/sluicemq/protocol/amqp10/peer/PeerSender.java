@@ -22,6 +22,11 @@ public interface PeerSender extends PeerAttachment {
 
     long sentBytes();
 
+    /** Returns why the peer takes no messages, if it has said so by other means than credit; otherwise null. */
+    default @Nullable String blockedOn() {
+        return null;
+    }
+
     /** Applies a change of {@link Handler#dispatchLimit}. */
     void updateLimit();
 

@@ -26,7 +26,7 @@ public final class IdleMonitor {
     private long lastReadNanos;
     private boolean wrote;
 
-    IdleMonitor(TransportConnection transport, Runnable sendHeartbeat, Runnable onTimeout) {
+    public IdleMonitor(TransportConnection transport, Runnable sendHeartbeat, Runnable onTimeout) {
         this.transport = transport;
         this.loop = transport.loop();
         this.sendHeartbeat = sendHeartbeat;
@@ -57,17 +57,17 @@ public final class IdleMonitor {
         return TimeUnit.NANOSECONDS.toMillis(timeoutNanos);
     }
 
-    void onRead() {
+    public void onRead() {
         if (timeoutNanos > 0) {
             lastReadNanos = loop.nanoTime();
         }
     }
 
-    void onWrite() {
+    public void onWrite() {
         wrote = true;
     }
 
-    void stop() {
+    public void stop() {
         readTimer.cancel();
         writeTimer.cancel();
     }

@@ -35,7 +35,7 @@ public final class OutputScheduler {
     private boolean held;
     private boolean yielding;
 
-    OutputScheduler(TransportConnection transport) {
+    public OutputScheduler(TransportConnection transport) {
         this.transport = transport;
     }
 
@@ -65,7 +65,7 @@ public final class OutputScheduler {
         waiting.remove(source);
     }
 
-    void pump() {
+    public void pump() {
         if (pumping || stopped) {
             return;
         }
@@ -92,7 +92,7 @@ public final class OutputScheduler {
         yielding = value;
     }
 
-    void stop() {
+    public void stop() {
         stopped = true;
         waiting.clear();
     }

@@ -1,0 +1,191 @@
+package io.sluicemq.bridge;
+
+import io.sluicemq.api.consumer.Delivery;
+import io.sluicemq.base.Loop;
+import io.sluicemq.base.LoopOwned;
+import io.sluicemq.base.OneShotTimer;
+import java.util.HashMap;
+import java.util.LinkedHashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.SequencedSet;
+import java.util.concurrent.TimeUnit;
+import java.util.function.Consumer;
+import org.apache.qpid.protonj2.types.Symbol;
+import org.apache.qpid.protonj2.types.transport.AmqpError;
+import org.apache.qpid.protonj2.types.transport.ConnectionError;
+import org.apache.qpid.protonj2.types.transport.ErrorCondition;
+import org.apache.qpid.protonj2.types.transport.LinkError;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Finds the message for which another product ends an attachment, a session or the connection. Such an error does not name
+ * its message, so a route then sends as many messages as were in flight one at a time, as <em>probes</em>. A probe that
+ * meets the error again is refused, like a message that the peer has rejected. One instance serves all connections of an
+ * entry.
+ */
+@LoopOwned
+final class MessageIsolator {
+
+    /** The errors that point to a message. The lack of capacity, of a permission or of a connection never does. */
+    private static final List<Symbol> DEFINITE_ERRORS = List.of(
+            LinkError.MESSAGE_SIZE_EXCEEDED, AmqpError.DECODE_ERROR, AmqpError.INVALID_FIELD, AmqpError.NOT_IMPLEMENTED,
+            AmqpError.PRECONDITION_FAILED, ConnectionError.FRAMING_ERROR);
+
+    /** The errors that may also be a temporary fault of the peer. Artemis reports most of its exceptions as "failed". */
+    private static final List<Symbol> POSSIBLE_ERRORS = List.of(AmqpError.INTERNAL_ERROR, Symbol.valueOf("failed"));
+
+    /** How often a probe must fail if the error is not definite, or if other routes had messages in flight too. */
+    private static final int UNCERTAIN_FAILURES = 3;
+
+    /** The probes of different routes take turns. One that waits for a full queue delays the others only this long. */
+    private static final long TURN_NANOS = TimeUnit.SECONDS.toNanos(1);
+
+    /** The messages of one queue that were in flight at an error. */
+    private static final class Suspects {
+        private long remaining;
+        private int failures;
+    }
+
+    /** One error of the peer. It ends all attachments of a session or connection at once. */
+    private static final class Incident {
+        private final ErrorCondition cause;
+        private final @Nullable Prober latestProber;
+        private int routes;
+
+        Incident(ErrorCondition cause, @Nullable Prober latestProber) {
+            this.cause = cause;
+            this.latestProber = latestProber;
+        }
+    }
+
+    /** @param definite whether the error is known to concern a message */
+    record Verdict(Delivery delivery, ErrorCondition cause, boolean definite) {}
+
+    private final Map<String, Suspects> suspectsByQueue = new HashMap<>(0);
+    private final SequencedSet<Prober> waiting = new LinkedHashSet<>(0);
+    /** In the order in which their probes were sent. */
+    private final SequencedSet<Prober> probing = new LinkedHashSet<>(0);
+    private final Loop loop;
+    private final OneShotTimer turn;
+    private @Nullable Incident lastIncident;
+
+    MessageIsolator(Loop loop) {
+        this.loop = loop;
+        this.turn = new OneShotTimer(loop);
+    }
+
+    /** @param sender passes a probe to the attachment */
+    Prober open(String queue, Consumer<Delivery> sender) {
+        return new Prober(queue, sender);
+    }
+
+    private void startTurn() {
+        if (!turn.isPending() && !waiting.isEmpty()) {
+            Prober next = waiting.removeFirst();
+            probing.add(next);
+            turn.start(TURN_NANOS, this::startTurn);
+            if (next.probe != null) {
+                next.sender.accept(next.probe);
+            }
+        }
+    }
+
+    /** The part of one sending attachment. */
+    final class Prober {
+        private final String queue;
+        private final Consumer<Delivery> sender;
+        private @Nullable Suspects suspects;
+        private @Nullable Delivery probe;
+        /** The error that the probe has met, until it is judged. */
+        private @Nullable Incident incident;
+        private boolean failed;
+
+        private Prober(String queue, Consumer<Delivery> sender) {
+            this.queue = queue;
+            this.sender = sender;
+            this.suspects = suspectsByQueue.get(queue);
+        }
+
+        /** Returns whether at most one message may be unsettled, which must be passed to {@link #send}. */
+        boolean isActive() {
+            return suspects != null && !failed;
+        }
+
+        void send(Delivery delivery) {
+            probe = delivery;
+            waiting.add(this);
+            startTurn();
+        }
+
+        /** @param resolved whether the delivery was accepted or refused, and so is no longer a suspect */
+        void onSettled(Delivery delivery, boolean resolved) {
+            if (!delivery.equals(probe)) {
+                return;
+            }
+            probe = null;
+            endTurn();
+            if (resolved && suspects != null) {
+                suspects.failures = 0;
+                if (--suspects.remaining <= 0) {
+                    forget();
+                }
+            }
+        }
+
+        /**
+         * Records the error that ends the attachment. Only the first counts.
+         *
+         * @param cause the same instance for all attachments that it ends; null if the peer gave no reason
+         */
+        @SuppressWarnings("ReferenceEquality")
+        void onFailure(@Nullable ErrorCondition cause, long unsettled) {
+            if (!failed && cause != null && unsettled > 0 && !waiting.contains(this) && mayConcernMessage(cause)) {
+                if (lastIncident == null || lastIncident.cause != cause) {
+                    lastIncident = new Incident(cause, probing.isEmpty() ? null : probing.getLast());
+                }
+                lastIncident.routes++;
+                incident = probing.contains(this) ? lastIncident : null;
+                suspects = suspectsByQueue.computeIfAbsent(queue, _ -> new Suspects());
+                suspects.remaining = Math.max(suspects.remaining, unsettled);
+            }
+            failed = true;
+            endTurn();
+        }
+
+        /** Returns the probe if it has caused the failure. Call after all attachments have learned of the error. */
+        @Nullable
+        Verdict judge() {
+            Incident met = incident;
+            incident = null;
+            if (met == null || probe == null || suspects == null || (met.routes > 1 && !equals(met.latestProber))) {
+                return null;
+            }
+            boolean definite = DEFINITE_ERRORS.contains(met.cause.getCondition());
+            return ++suspects.failures >= (definite && met.routes == 1 ? 1 : UNCERTAIN_FAILURES)
+                    ? new Verdict(probe, met.cause, definite)
+                    : null;
+        }
+
+        /** Call also when the queue is deleted. */
+        void forget() {
+            suspectsByQueue.remove(queue);
+            suspects = null;
+        }
+
+        /** The next turn starts in a later task, because the same error may be about to end its attachment. */
+        private void endTurn() {
+            waiting.remove(this);
+            if (!probing.isEmpty() && equals(probing.getLast())) {
+                turn.cancel();
+                loop.execute(MessageIsolator.this::startTurn);
+            }
+            probing.remove(this);
+        }
+    }
+
+    private static boolean mayConcernMessage(ErrorCondition cause) {
+        return cause.getCondition() instanceof Symbol condition
+                && (DEFINITE_ERRORS.contains(condition) || POSSIBLE_ERRORS.contains(condition));
+    }
+}
