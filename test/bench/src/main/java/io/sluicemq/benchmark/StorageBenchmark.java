@@ -5,10 +5,12 @@ import com.rabbitmq.client.Connection;
 import com.rabbitmq.client.ConnectionFactory;
 import com.rabbitmq.client.MessageProperties;
 import io.sluicemq.cli.UsageErrorHandler;
+import io.sluicemq.store.JournalFiles;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
+import java.util.HexFormat;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
@@ -17,7 +19,7 @@ import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
-import java.util.concurrent.atomic.AtomicLong;
+import java.util.stream.Stream;
 import picocli.CommandLine;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Model.CommandSpec;
@@ -27,7 +29,7 @@ import picocli.CommandLine.Spec;
 /** {@code test/run storage}: measures what compaction costs on a real disk, and how journal reads share it. */
 @Command(name = "storage", mixinStandardHelpOptions = true, sortOptions = false, showDefaultValues = true,
         description = {"Saturate a busy queue while a tenth of the bytes stays in a slow queue, a stream or a history.",
-            "Then drain a backlog beside another tenant's filtered stream readers. It needs Linux."})
+            "Then drain a backlog beside another tenant's filtered stream readers."})
 public final class StorageBenchmark implements Callable<Integer> {
     enum Scenario {
         SLOW_QUEUE, STREAM, HISTORY, FILTERED_READERS
@@ -38,8 +40,10 @@ public final class StorageBenchmark implements Callable<Integer> {
     private static final int KEPT_EVERY = 10;
     private static final int SAMPLES = 64;
     private static final int STREAMS = 200;
-    private static final int STREAM_MESSAGES = 5_000;
-    private static final int BACKLOG_MESSAGES = 200_000;
+    private static final int STREAM_MESSAGES = 20_000;
+    private static final String FANOUT = "amq.fanout";
+    private static final String LAST = "last";
+    private static final int BACKLOG_MESSAGES = 100_000;
     private static final long STALL_SECONDS = 120;
 
     @Spec
@@ -73,18 +77,18 @@ public final class StorageBenchmark implements Callable<Integer> {
             try (ProcessSandbox sandbox = new ProcessSandbox(directory)) {
                 Runtime.getRuntime().addShutdownHook(new Thread(sandbox::close, "storage-interrupt"));
                 Path data = sandbox.directory().resolve("data");
-                Process broker = start(sandbox, data);
+                start(sandbox, data);
                 if (scenario == Scenario.FILTERED_READERS) {
                     measureDrain();
                 } else {
-                    measureCompaction(scenario, data, broker.pid());
+                    measureCompaction(scenario, data);
                 }
             }
         }
         return CommandLine.ExitCode.OK;
     }
 
-    private Process start(ProcessSandbox sandbox, Path data) throws BenchmarkTargetException, InterruptedException {
+    private void start(ProcessSandbox sandbox, Path data) throws BenchmarkTargetException, InterruptedException {
         SluiceMqTarget target = new SluiceMqTarget(release.toAbsolutePath());
         target.prepare(sandbox);
         port = ProcessSandbox.freePort();
@@ -95,10 +99,9 @@ public final class StorageBenchmark implements Callable<Integer> {
         Process process = target.launch(sandbox, port, data, "-Xmx256m", List.of("--config", config.toString()));
         sandbox.awaitReady(target.name(), process, SluiceMqTarget.START_TIMEOUT,
                 () -> BenchmarkTarget.acceptsClients(port));
-        return process;
     }
 
-    private void measureCompaction(Scenario scenario, Path data, long pid) throws Exception {
+    private void measureCompaction(Scenario scenario, Path data) throws Exception {
         try (Connection producing = connect("/"); Connection consuming = connect("/")) {
             String kept = scenario == Scenario.HISTORY ? "recorded" : "kept";
             Producer producer = new Producer(producing);
@@ -114,8 +117,8 @@ public final class StorageBenchmark implements Callable<Integer> {
             long start = System.nanoTime();
             for (int sample = 1; sample <= SAMPLES; sample++) {
                 for (long i = 0; i < perSample; i++) {
-                    producer.publish("busy", KEPT_EVERY - 1, BODY_BYTES);
-                    producer.publish(kept, 1, BODY_BYTES);
+                    producer.publish("", "busy", KEPT_EVERY - 1, BODY_BYTES);
+                    producer.publish("", kept, 1, BODY_BYTES);
                 }
                 long held = DiskUsageProbe.bytes(data);
                 long live = sample * perSample * BODY_BYTES;
@@ -129,15 +132,20 @@ public final class StorageBenchmark implements Callable<Integer> {
                     + " longest pause between confirms %,d ms", scenario,
                     DiskUsageProbe.mebibytes(live * KEPT_EVERY) * 1e9 / (System.nanoTime() - start),
                     heldSum / (SAMPLES / 4), DiskUsageProbe.mebibytes(maxExcessBytes),
-                    (double) writtenBytes(pid) / live - (KEPT_EVERY - 1),
+                    (double) writtenBytes(data) / live - (KEPT_EVERY - 1),
                     TimeUnit.NANOSECONDS.toMillis(producer.longestPauseNanos));
         }
     }
 
-    private static long writtenBytes(long pid) throws IOException {
-        return Files.readAllLines(Path.of("/proc", Long.toString(pid), "io")).stream()
-                .filter(line -> line.startsWith("write_bytes: "))
-                .mapToLong(line -> Long.parseLong(line.substring(line.indexOf(' ') + 1))).findFirst().orElseThrow();
+    /**
+     * Returns the position of the newest segment, which its name states. The kernel's count of a process's writes is
+     * too high, because it counts a whole large page after each sync.
+     */
+    private static long writtenBytes(Path data) throws IOException {
+        try (Stream<Path> files = Files.list(data.resolve("log"))) {
+            return files.map(file -> file.getFileName().toString()).filter(JournalFiles::isSegment)
+                    .mapToLong(name -> HexFormat.fromHexDigitsToLong(name, 0, name.indexOf('.'))).max().orElseThrow();
+        }
     }
 
     private void measureDrain() throws Exception {
@@ -145,68 +153,48 @@ public final class StorageBenchmark implements Callable<Integer> {
             Producer backlogs = new Producer(tenant);
             for (int i = 0; i < 3; i++) {
                 backlogs.declare("backlog-" + i, Map.of());
-                backlogs.publish("backlog-" + i, BACKLOG_MESSAGES, 1024);
+                backlogs.publish("", "backlog-" + i, BACKLOG_MESSAGES, 1024);
             }
             backlogs.awaitConfirms();
-            Producer streams = new Producer(other);
-            for (int i = 0; i < STREAMS; i++) {
-                streams.declare("stream-" + i, Map.of("x-queue-type", "stream"));
-                streams.publish("stream-" + i, STREAM_MESSAGES, 1024);
-            }
-            streams.awaitConfirms();
-            drain(tenant, "backlog-0", () -> {}); // the warm-up
-            double alone = drain(tenant, "backlog-1", () -> {});
-            FilteredReaders readers = new FilteredReaders(other.createChannel());
-            readers.restart();
-            double beside = drain(tenant, "backlog-2", readers::restart);
-            print("%s: the drain takes %.2f s alone, and %.2f s (%.1f times as long) beside %d filtered streams",
-                    Scenario.FILTERED_READERS, alone, beside, beside / alone, STREAMS);
-        }
-    }
-
-    /** One reader per stream, with a filter that matches nothing. */
-    private static final class FilteredReaders {
-        private final Channel channel;
-        private final List<String> tags = new ArrayList<>();
-
-        FilteredReaders(Channel channel) throws IOException {
-            this.channel = channel;
+            CountDownLatch scanning = new CountDownLatch(STREAMS);
+            fillStreams(other);
+            drain(tenant, "backlog-0"); // the warm-up
+            double alone = drain(tenant, "backlog-1");
+            Channel channel = other.createChannel();
             channel.basicQos(UNCONFIRMED);
-        }
-
-        /** Returns each reader to the start of its stream, so that all of them are busy until the drain ends. */
-        void restart() throws IOException {
             for (int i = 0; i < STREAMS; i++) {
-                tags.add(channel.basicConsume("stream-" + i, false,
-                        Map.of("x-stream-offset", "first", "x-stream-filter", "none"), (_, _) -> {}, _ -> {}));
-                if (tags.size() > STREAMS) {
-                    channel.basicCancel(tags.removeFirst());
-                }
+                channel.basicConsume("stream-" + i, false, Map.of("x-stream-offset", "first", "x-stream-filter", LAST),
+                        (_, _) -> scanning.countDown(), _ -> {});
             }
+            double beside = drain(tenant, "backlog-2");
+            print("%s: the drain takes %.2f s alone, and %.2f s (%.1f times as long) beside %d filtered streams,"
+                    + " of which %d were still being read at its end", Scenario.FILTERED_READERS, alone, beside,
+                    beside / alone, STREAMS, scanning.getCount());
         }
     }
 
-    @FunctionalInterface
-    private interface Disturbance {
-        void repeat() throws IOException;
+    /** Only the last message of each stream matches the readers' filter. */
+    private static void fillStreams(Connection connection) throws Exception {
+        Producer producer = new Producer(connection);
+        for (int i = 0; i < STREAMS; i++) {
+            producer.declare("stream-" + i, Map.of("x-queue-type", "stream"));
+            producer.channel.queueBind("stream-" + i, FANOUT, "");
+        }
+        producer.publish(FANOUT, "", STREAM_MESSAGES, 1024);
+        producer.channel.basicPublish(FANOUT, "", MessageProperties.MINIMAL_PERSISTENT_BASIC.builder()
+                .headers(Map.of("x-stream-filter-value", LAST)).build(), new byte[0]);
+        producer.awaitConfirms();
     }
 
     /** Returns the duration in seconds. */
-    private static double drain(Connection connection, String queue, Disturbance disturbance) throws Exception {
+    private static double drain(Connection connection, String queue) throws Exception {
         CountDownLatch remaining = new CountDownLatch(BACKLOG_MESSAGES);
-        AtomicLong end = new AtomicLong();
         long start = System.nanoTime();
-        consume(connection, queue, () -> {
-            end.set(System.nanoTime());
-            remaining.countDown();
-        });
-        while (!remaining.await(250, TimeUnit.MILLISECONDS)) {
-            if (System.nanoTime() - start > TimeUnit.SECONDS.toNanos(STALL_SECONDS)) {
-                throw new TimeoutException(remaining.getCount() + " messages remain in " + queue);
-            }
-            disturbance.repeat();
+        consume(connection, queue, remaining::countDown);
+        if (!remaining.await(STALL_SECONDS, TimeUnit.SECONDS)) {
+            throw new TimeoutException(remaining.getCount() + " messages remain in " + queue);
         }
-        return (end.get() - start) / 1e9;
+        return (System.nanoTime() - start) / 1e9;
     }
 
     private static void consume(Connection connection, String queue, Runnable onMessage) throws IOException {
@@ -247,13 +235,13 @@ public final class StorageBenchmark implements Callable<Integer> {
             channel.queueDeclare(queue, true, false, false, arguments);
         }
 
-        void publish(String queue, int count, int bodyBytes) throws Exception {
+        void publish(String exchange, String queue, int count, int bodyBytes) throws Exception {
             byte[] body = new byte[bodyBytes];
             for (int i = 0; i < count; i++) {
                 if (!window.tryAcquire(STALL_SECONDS, TimeUnit.SECONDS)) {
                     throw new TimeoutException("no confirm for " + queue);
                 }
-                channel.basicPublish("", queue, MessageProperties.MINIMAL_PERSISTENT_BASIC, body);
+                channel.basicPublish(exchange, queue, MessageProperties.MINIMAL_PERSISTENT_BASIC, body);
             }
         }
 
