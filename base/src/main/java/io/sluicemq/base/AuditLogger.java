@@ -1,5 +1,7 @@
 package io.sluicemq.base;
 
+import java.util.HashSet;
+import java.util.Set;
 import java.util.concurrent.TimeUnit;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -17,6 +19,13 @@ public final class AuditLogger {
     private static final long INTERVAL_NANOS = TimeUnit.SECONDS.toNanos(10);
     private static final int MAX_CHARACTERS = 500;
 
+    /** Beyond the rate limit, this many users still get their first line of each interval. */
+    private static final int MAX_USERS = 100;
+
+    private final Set<String> recentUsers = new HashSet<>();
+    private long recentSinceNanos;
+    private long suppressed;
+
     private final LogRateLimiter limiter = new LogRateLimiter(INTERVAL_NANOS, MAX_LINES);
     private final LogEvent event;
     private final String kind;
@@ -28,13 +37,28 @@ public final class AuditLogger {
     }
 
     /** Logs a denied request. {@code nowNanos} must always come from the same clock. */
-    public void logDenied(String details, long nowNanos) {
-        event.log(LOG, limiter, nowNanos, "Refused {}: {}", kind, LogSanitizer.sanitize(details, MAX_CHARACTERS));
+    public synchronized void logDenied(String user, String details, long nowNanos) {
+        if (recentUsers.isEmpty() || nowNanos - recentSinceNanos >= INTERVAL_NANOS) {
+            recentUsers.clear();
+            recentSinceNanos = nowNanos;
+        }
+        boolean first = recentUsers.size() < MAX_USERS && recentUsers.add(user);
+        if (limiter.tryAcquire(nowNanos) == 0 && !first) {
+            suppressed++;
+            return;
+        }
+        String format = "Refused {}: {}" + LogRateLimiter.suffix(suppressed);
+        suppressed = 0;
+        new LogOrigin(user, "").run(() -> event.log(LOG, format, kind, LogSanitizer.sanitize(details, MAX_CHARACTERS)));
     }
 
-    /** Logs a change and the actor who made it, without a rate limit. */
+    /** Logs a change and its actor, such as {@code ann (10.0.0.1:4711)}, without a rate limit. */
     public static void logChange(LogEvent event, String actor, String details) {
-        event.log(LOG, "{}: {}", LogSanitizer.sanitize(actor, MAX_CHARACTERS),
-                LogSanitizer.sanitize(details, MAX_CHARACTERS));
+        String name = LogSanitizer.sanitize(actor, MAX_CHARACTERS);
+        int address = name.lastIndexOf(" (");
+        LogOrigin origin = address < 0
+                ? new LogOrigin(name, "")
+                : LogOrigin.of(name.substring(0, address), name.substring(address + 2));
+        origin.run(() -> event.log(LOG, "{}: {}", name, LogSanitizer.sanitize(details, MAX_CHARACTERS)));
     }
 }

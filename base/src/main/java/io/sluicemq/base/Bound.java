@@ -21,7 +21,9 @@ public enum Bound {
     TOPIC_ACCOUNTS("the topic shares the account of its address pattern, or has no limit if that is a ring"),
     DIRECT_REPLIES("a reply to a client that does not read is dropped"),
     EVENT_MESSAGES("the event is dropped"),
-    VIRTUAL_HOST_DELETIONS("a shard that missed the oldest deletion keeps its copy");
+    VIRTUAL_HOST_DELETIONS("a shard that missed the oldest deletion keeps its copy"),
+    LOG_LINES("the line is missing from the log"),
+    AUDIT_LINES("the line is missing from the audit log");
 
     private static final Logger LOG = LoggerFactory.getLogger(Bound.class);
     private static final long[] COUNTS = new long[values().length];
@@ -41,11 +43,18 @@ public enum Bound {
     /** Records that {@code count} items of a subject, such as a queue, were evicted or discarded. */
     public void reached(Object subject, long count) {
         synchronized (COUNTS) {
-            COUNTS[ordinal()] += count;
+            add(count);
             LogRateLimiter limiter =
                     LIMITERS.computeIfAbsent(this, _ -> new LogRateLimiter(TimeUnit.MINUTES.toNanos(1)));
             LogEvent.BOUND_REACHED.log(LOG, limiter, System.nanoTime(), "Bound {} reached by {}: {}", label(), subject,
                     effect);
+        }
+    }
+
+    /** Counts items without a log line, for the bounds of the log itself. */
+    public void add(long count) {
+        synchronized (COUNTS) {
+            COUNTS[ordinal()] += count;
         }
     }
 

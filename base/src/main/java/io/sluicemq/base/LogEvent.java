@@ -55,6 +55,8 @@ public enum LogEvent {
             "See [counters](diagnostics.md#counters)."),
     COUNTERS_TIMEOUT(1302, Level.WARN, "Collecting statistics from an event loop timed out.",
             "Check for CPU saturation. `jcmd PID Thread.print` shows what the event loops are running."),
+    LOG_LINES_DROPPED(1401, Level.WARN, "Log lines were dropped because their destination did not accept them in time.",
+            "Check the reader of standard error, or the disk of the log file."),
 
     // ---- 2: connections and protocols
 

@@ -72,6 +72,11 @@ public final class LoopTimeScheduler {
                 .filter(each -> each.kind() != Holder.Kind.SOURCE_ADDRESS).findFirst().orElse(null);
     }
 
+    /** Returns the name of the user whose connection the loop is serving now, or an empty string. */
+    public String runningUser() {
+        return running != null && running.account.user.nameOf(Holder.Kind.USER) instanceof String name ? name : "";
+    }
+
     private long quantumNanos() {
         return openAccounts > 1 ? QUANTUM_NANOS : LONE_QUANTUM_NANOS;
     }

@@ -96,9 +96,24 @@ public final class Main implements Runnable, LocalBrokerLocator {
             err.println(error);
             System.exit(StandaloneServer.EXIT_USAGE);
         });
-        System.exit(ServeArgumentParser.tryParse(arguments)
-                .map(options -> StandaloneServer.run(options, out, err))
-                .orElseGet(() -> run(out, err, arguments)));
+        boolean runsBroker = arguments.length > 0 && (arguments[0].equals("serve") || arguments[0].equals("demo"));
+        System.exit(runsBroker ? runBroker(arguments) : run(out, err, arguments));
+    }
+
+    private static int runBroker(String[] arguments) {
+        NonBlockingLog log = NonBlockingLog.install();
+        PrintWriter out = log.writerFor(System.out);
+        PrintWriter err = log.writerFor(System.err);
+        try {
+            return ServeArgumentParser.tryParse(arguments)
+                    .map(options -> StandaloneServer.run(options, out, err))
+                    .orElseGet(() -> run(out, err, arguments));
+        } catch (RuntimeException | Error e) {
+            e.printStackTrace(err); // the JVM would print it after the flush
+            return StandaloneServer.EXIT_FAILED;
+        } finally {
+            log.flush();
+        }
     }
 
     static int run(PrintWriter out, PrintWriter err, String... arguments) {

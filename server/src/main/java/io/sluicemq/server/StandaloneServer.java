@@ -58,7 +58,7 @@ public final class StandaloneServer {
      * Runs a broker. Returns only if startup or the journal fails, or after an unexpected exception.
      *
      * @param out receives the ready line
-     * @param err receives startup errors
+     * @param err receives startup errors, and is flushed before the ready line and the exit, so that a queued log can drain
      * @return {@link #EXIT_USAGE} or {@link #EXIT_FAILED}
      */
     public static int run(ServeOptions options, PrintWriter out, PrintWriter err) {
@@ -112,6 +112,7 @@ public final class StandaloneServer {
         LogEvent.BROKER_STARTED.log(LOG,
                 "{}", startLine(broker.settings().effectiveConfig(),
                         broker.users().list().stream().map(UserView::name).toList()));
+        err.flush();
         out.println(readyLine(broker, ManagementFactory.getRuntimeMXBean().getUptime()));
         out.flush();
         HeapTrimmer.install();
@@ -186,6 +187,8 @@ public final class StandaloneServer {
         } catch (RuntimeException e) {
             LogEvent.STOP_FAILED.log(LOG, "Broker did not shut down cleanly", e);
             return EXIT_FAILED;
+        } finally {
+            err.flush();
         }
     }
 

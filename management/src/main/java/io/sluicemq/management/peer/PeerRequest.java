@@ -87,7 +87,7 @@ record PeerRequest(
 
     void require(AdminRole role) {
         if (caller.user().access().get().role().filter(own -> own.includes(role)).isEmpty()) {
-            refusals.logDenied(
+            refusals.logDenied(caller.user().name(),
                     "request of " + caller + " to '" + message.address() + "' without the role " + role.label(),
                     System.nanoTime());
             throw new IllegalArgumentException(caller.user() + " needs the role " + role.label());

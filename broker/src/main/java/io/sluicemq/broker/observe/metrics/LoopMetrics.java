@@ -143,13 +143,13 @@ public final class LoopMetrics {
     /** Counts and logs a request that lacked permission. */
     public void accessDenied(String details) {
         counters.increment(Counter.REFUSED_ACCESSES);
-        accessAudit.logDenied(details, loop.nanoTime());
+        accessAudit.logDenied(loop.timeScheduler().runningUser(), details, loop.nanoTime());
     }
 
     /** Counts and logs a request rejected by a user or virtual host limit. */
     public void limitExceeded(String details) {
         counters.increment(Counter.REFUSED_BY_USER_LIMIT);
-        limitAudit.logDenied(details, loop.nanoTime());
+        limitAudit.logDenied(loop.timeScheduler().runningUser(), details, loop.nanoTime());
     }
 
     /** Counts and logs a request that does not fit into its share, and returns the error for the client. */

@@ -1,5 +1,6 @@
 package io.sluicemq.protocol.common.connection;
 
+import io.sluicemq.base.LogOrigin;
 import io.sluicemq.base.LogEvent;
 import io.sluicemq.base.LogRateLimiter;
 import io.sluicemq.base.Loop;
@@ -30,6 +31,7 @@ public final class ConnectionLogger {
     /** Shared until a virtual host is open, so that a peer cannot flood the log by reconnecting. */
     private LogRateLimiter limiter;
     private boolean opened;
+    private LogOrigin origin = LogOrigin.NONE;
 
     /** Creates a logger that uses the shared {@code handshakeLimiter} until {@link #onOpened} is called. */
     public ConnectionLogger(Loop loop, String connection, LogRateLimiter handshakeLimiter, Logger logger) {
@@ -57,7 +59,7 @@ public final class ConnectionLogger {
         if (count > 0) {
             String lines = opened ? " lines" : " lines of other connections";
             String suppressed = count == 1 ? "" : " (" + (count - 1) + lines + " suppressed)";
-            output.log(event, connection + suppressed + ": " + format, arguments);
+            origin.run(() -> output.log(event, connection + suppressed + ": " + format, arguments));
         }
     }
 
@@ -67,7 +69,8 @@ public final class ConnectionLogger {
     }
 
     /** Switches to the per-connection rate limit once the peer has opened a virtual host. */
-    public void onOpened() {
+    public void onOpened(LogOrigin client) {
+        origin = client;
         if (!opened) {
             opened = true;
             limiter = new LogRateLimiter(PERIOD_NANOS, LINES_PER_PERIOD);

@@ -1,5 +1,7 @@
 package io.sluicemq.protocol.common.connection;
 
+import io.sluicemq.base.resource.Holder;
+import io.sluicemq.base.LogOrigin;
 import io.netty.buffer.ByteBuf;
 import io.netty.buffer.Unpooled;
 import io.sluicemq.api.BrokerError;
@@ -306,8 +308,8 @@ public abstract class ProtocolConnection implements ProtocolEngine, SessionListe
         turns.open(connected.loopTime());
         timeout.cancel();
         phase = Phase.RUNNING;
-        log.onOpened();
-        inbound.onPermit(inbound.permit());
+        String user = connected.holder() instanceof Holder holder ? holder.nameOf(Holder.Kind.USER) : null;        log.onOpened(LogOrigin.of(user == null ? "" : user, transport.peer().address()));
+inbound.onPermit(inbound.permit());
         if (drainTimeout != null) {
             connected.producers().deferBlockedPublishes(DEFERRAL_DELAY);
         }
