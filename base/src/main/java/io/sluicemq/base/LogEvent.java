@@ -67,7 +67,7 @@ public enum LogEvent {
             "A connection that had not logged in was closed to make room for others. At most one line per 10 s.",
             "Look for peers that connect without logging in; `sluicemq why` names their address."),
     TLS_FAILED(2003, Level.WARN,
-            "A TLS handshake failed. At most one line per 10 s per listener.",
+            "A TLS handshake failed, or a client renegotiated or flooded TLS. At most one line per 10 s per listener.",
             "Usually a plaintext client, a client that does not trust the certificate, or a port scanner."),
     ACCEPT_FAILED(2004, Level.WARN, "Accepting a connection failed. At most one line per 10 s per listener.",
             "Check the open file limit (`ulimit -n`)."),

@@ -195,7 +195,9 @@ public final class LoopTimeScheduler {
     public final class Meter {
         private final Account account;
         private long virtualNanos;
+        /** The time since the latest {@link #start}, without that of other meters. */
         private long lastNanos;
+        private long nanosSinceTurn;
         /** How long it may work even if others have used up the quantum, so that a waiting connection cannot starve. */
         private long guaranteedNanos;
 
@@ -207,6 +209,9 @@ public final class LoopTimeScheduler {
         public @Nullable Meter start() {
             Meter outer = running;
             switchTo(this);
+            if (outer != this) {
+                lastNanos = 0;
+            }
             return outer;
         }
 
@@ -215,7 +220,8 @@ public final class LoopTimeScheduler {
         }
 
         private void charge(long nanos) {
-            lastNanos = nanos;
+            lastNanos += nanos;
+            nanosSinceTurn += nanos;
             guaranteedNanos -= nanos;
             // The upper bound forgives the time that a connection has used while no other was waiting.
             virtualNanos =
@@ -236,8 +242,14 @@ public final class LoopTimeScheduler {
             return account.usedNanos + nanos > quantumNanos() && nanos >= guaranteedNanos;
         }
 
+        /** Like {@link #mustYield}, for work that is usually too cheap to be worth a wait: it gets a minimum time for each turn. */
+        public boolean mustYieldAfterMinimum() {
+            return mustYield() && nanosSinceTurn + loop.nanoTime() - sinceNanos >= MIN_TURN_NANOS;
+        }
+
         /** Runs the task in a later iteration. */
         public void awaitTurn(Runnable resume) {
+            nanosSinceTurn = sinceNanos - loop.nanoTime();
             countYield();
             long position = Math.max(virtualNanos, account.virtualNanos) + loop.nanoTime() - sinceNanos;
             account.waiting.add(new Waiter(position, yields, this, resume));

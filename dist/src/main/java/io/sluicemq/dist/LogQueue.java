@@ -5,9 +5,7 @@ import io.sluicemq.base.LogOrigin;
 import java.util.ArrayDeque;
 import java.util.HashMap;
 import java.util.LinkedHashSet;
-import java.util.List;
 import java.util.Map;
-import java.util.Objects;
 import java.util.SequencedSet;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.Condition;
@@ -116,7 +114,8 @@ final class LogQueue {
         lock.lock();
         try {
             Line line =
-                    new Line(root.child(origin.user()).child(origin.host()).child(event), LINE_BYTES + textBytes, write);
+                    new Line(root.child(origin.user()).child(origin.host()).child(event), LINE_BYTES + textBytes,
+                            write);
             waiting.add(line);
             line.group.lines.add(line);
             line.group.charge(line.bytes);

@@ -85,7 +85,8 @@ final class QueuedAppender extends UnsynchronizedAppenderBase<ILoggingEvent> {
     /** The report goes to the destination that has the gap, whatever the levels of the loggers. */
     private void reportDrops(long lines, long auditLines) {
         LoggingEvent report = newEvent(LogQueue.class.getName(), Level.WARN,
-                "Dropped " + lines + " log lines and " + auditLines + " audit lines, because the destination was too slow");
+                "Dropped " + lines + " log lines and " + auditLines
+                        + " audit lines, because the destination was too slow");
         report.setInstant(Instant.now());
         report.setMDCPropertyMap(Map.of());
         report.addMarker(LogEvent.LOG_LINES_DROPPED.marker());

@@ -1,21 +1,17 @@
 package io.sluicemq.transport;
 
-import static java.util.Objects.requireNonNull;
-
 import io.netty.buffer.ByteBuf;
 import io.netty.channel.ChannelHandlerContext;
 import io.netty.channel.ChannelInboundHandlerAdapter;
 import io.netty.util.ReferenceCountUtil;
 import io.sluicemq.base.LoopOwned;
-import io.sluicemq.base.LoopTimeScheduler;
 import io.sluicemq.base.resource.Holder;
 import java.util.ArrayDeque;
 import java.util.Queue;
-import org.jspecify.annotations.Nullable;
 
 /**
- * Passes a socket's input to TLS and the protocol when the {@link SocketWorkScheduler} allows it, and charges the time to
- * the source address. It leaves the pipeline after the login.
+ * Passes a socket's input to TLS and the protocol when the {@link SocketWorkScheduler} allows it. It
+ * leaves the pipeline after the login.
  */
 @LoopOwned
 final class HandshakeInputHandler extends ChannelInboundHandlerAdapter {
@@ -28,8 +24,6 @@ final class HandshakeInputHandler extends ChannelInboundHandlerAdapter {
     /** Buffers, and the events that follow them. */
     private final Queue<Object> held = new ArrayDeque<>(2);
 
-    private LoopTimeScheduler.@Nullable Meter meter;
-    private String source = "";
     private int heldBytes;
     private boolean waiting;
     private boolean passing;
@@ -39,7 +33,6 @@ final class HandshakeInputHandler extends ChannelInboundHandlerAdapter {
         this.loop = loop;
         this.connection = connection;
         this.expectsClientHello = tls;
-        connection.whenHandshakeEnds(this::closeMeter);
     }
 
     @Override
@@ -58,11 +51,10 @@ final class HandshakeInputHandler extends ChannelInboundHandlerAdapter {
             context.fireChannelRead(bytes);
         } else {
             hold(bytes);
-            updateSource();
-            if (!loop.handshakes().submit(Holder.source(source),
+            if (!loop.handshakes().submit(Holder.source(connection.origin().host()),
                     () -> loop.failures().runGuarded(() -> onTurn(context)))) {
                 waiting = true;
-                requireNonNull(meter).countYield();
+                connection.turns().countYield();
                 connection.setAwaitsTurn(true);
             }
         }
@@ -71,16 +63,6 @@ final class HandshakeInputHandler extends ChannelInboundHandlerAdapter {
     private void hold(ByteBuf bytes) {
         held.add(bytes);
         heldBytes += bytes.readableBytes();
-    }
-
-    /** The header of a proxy or follower changes the address. */
-    private void updateSource() {
-        String current = connection.origin().host();
-        if (meter == null || !current.equals(source)) {
-            closeMeter();
-            source = current;
-            meter = loop.timeScheduler().open(Holder.source(source));
-        }
     }
 
     private void onTurn(ChannelHandlerContext context) {
@@ -99,17 +81,12 @@ final class HandshakeInputHandler extends ChannelInboundHandlerAdapter {
         passing = true;
         expectsClientHello = false;
         heldBytes = 0;
-        LoopTimeScheduler.Meter own = meter;
-        LoopTimeScheduler.Meter outer = own == null ? null : own.start();
         for (Object next = held.poll(); next != null; next = held.poll()) {
             if (next instanceof ByteBuf) {
                 context.fireChannelRead(next);
             } else {
                 context.fireUserEventTriggered(next);
             }
-        }
-        if (own != null) {
-            own.stop(outer);
         }
         passing = false;
     }
@@ -144,18 +121,10 @@ final class HandshakeInputHandler extends ChannelInboundHandlerAdapter {
     public void handlerRemoved(ChannelHandlerContext context) {
         discardHeld();
         waiting = false;
-        closeMeter();
     }
 
     private void discardHeld() {
         held.forEach(ReferenceCountUtil::release);
         held.clear();
-    }
-
-    private void closeMeter() {
-        if (meter != null) {
-            meter.close();
-            meter = null;
-        }
     }
 }

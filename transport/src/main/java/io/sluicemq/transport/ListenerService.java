@@ -2,9 +2,11 @@ package io.sluicemq.transport;
 
 import io.netty.channel.Channel;
 import io.netty.channel.ChannelException;
+import io.netty.channel.ChannelHandlerContext;
 import io.netty.channel.socket.DuplexChannel;
 import io.netty.handler.codec.haproxy.HAProxyMessageDecoder;
 import io.sluicemq.api.transport.Protocol;
+import io.sluicemq.base.LoopTimeScheduler.Meter;
 import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
@@ -75,15 +77,15 @@ public final class ListenerService {
             discard(accepted, account, e);
             return;
         }
-        if (options.clients().isProxy(accepted.remoteAddress())) {
-            accepted.pipeline().addLast(new HAProxyMessageDecoder(MAX_PROXY_EXTENSION_BYTES));
-        }
         MeteredTlsHandler handler = tls == null ? null : tls.handler(loops.allocator());
         NettyConnection connection = new NettyConnection(
                 loop, loop.coalescer(), loop.unflushed(), account, accepted, handler, protocols, options, connections,
                 loop.failures());
         if (relayed) {
             connection.expectRelayHeader();
+        }
+        if (options.clients().isProxy(accepted.remoteAddress())) {
+            accepted.pipeline().addLast(new MeteredProxyDecoder(connection.turns()));
         }
         accepted.pipeline().addLast(new HandshakeInputHandler(loop, connection, handler != null));
         if (handler != null) {
@@ -95,6 +97,25 @@ public final class ListenerService {
                 discard(accepted, account, registered.cause());
             }
         });
+    }
+
+    private static final class MeteredProxyDecoder extends HAProxyMessageDecoder {
+        private final SocketTurns turns;
+
+        MeteredProxyDecoder(SocketTurns turns) {
+            super(MAX_PROXY_EXTENSION_BYTES);
+            this.turns = turns;
+        }
+
+        @Override
+        public void channelRead(ChannelHandlerContext context, Object message) throws Exception {
+            Meter outer = turns.start();
+            try {
+                super.channelRead(context, message);
+            } finally {
+                turns.stop(outer);
+            }
+        }
     }
 
     private void discard(Channel accepted, SocketAccount account, Throwable cause) {

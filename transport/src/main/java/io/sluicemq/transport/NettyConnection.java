@@ -24,6 +24,7 @@ import io.sluicemq.api.transport.StagedOutput;
 import io.sluicemq.api.transport.TransportConnection;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
+import io.sluicemq.base.LoopTimeScheduler.Meter;
 import io.sluicemq.base.TaskFailureHandler;
 import io.sluicemq.base.resource.Holder;
 import java.io.IOException;
@@ -67,6 +68,7 @@ final class NettyConnection extends ChannelInboundHandlerAdapter implements Tran
 
     private final Loop loop;
     private final SocketAccount account;
+    private final SocketTurns turns;
     private final UnflushedOutput unflushed;
     private final SocketReadCoalescer coalescer;
     private final DuplexChannel channel;
@@ -117,7 +119,6 @@ final class NettyConnection extends ChannelInboundHandlerAdapter implements Tran
     private long sentBytes;
     private @Nullable String failure;
     private boolean socketFailed;
-    private Runnable onHandshakeEnd = () -> {};
     private boolean authenticated;
     private boolean closing;
     private boolean finishing;
@@ -149,6 +150,10 @@ final class NettyConnection extends ChannelInboundHandlerAdapter implements Tran
         this.options = options;
         this.connections = connections;
         this.failures = failures;
+        this.turns = new SocketTurns(loop, account, this::onTurnWaitChanged);
+        if (tls != null) {
+            tls.attach(this);
+        }
     }
 
     @Override
@@ -187,14 +192,36 @@ final class NettyConnection extends ChannelInboundHandlerAdapter implements Tran
             return;
         }
         input = input == null ? in : InputCumulator.join(input, in);
-        if (!isReading() && input.readableBytes() > MAX_PAUSED_INPUT_BYTES) {
-            // Netty reads all remaining input of a socket that its peer has closed, even while reading is paused.
+        limitHeldInput(input.readableBytes());
+        deliver(isLoggedIn()); // before the login, the HandshakeInputHandler has scheduled this read
+    }
+
+    /** Netty reads all remaining input of a socket that its peer has closed, even while reading is paused. */
+    void limitHeldInput(int heldBytes) {
+        if (heldBytes > MAX_PAUSED_INPUT_BYTES && !acceptsInput() && !closing) {
             chargeInput();
             if (account.isExhausted()) {
                 account.abortForMemory();
             }
         }
-        deliver();
+    }
+
+    private boolean acceptsInput() {
+        return !paused && !outputBlocked && !redeliveryDue && !turns.isWaiting();
+    }
+
+    SocketTurns turns() {
+        return turns;
+    }
+
+    private void onTurnWaitChanged() {
+        if (tls != null && !turns.isWaiting()) {
+            tls.resume();
+        }
+        if (!turns.isWaiting()) {
+            redeliver();
+        }
+        adjustReading();
     }
 
     @Override
@@ -209,20 +236,25 @@ final class NettyConnection extends ChannelInboundHandlerAdapter implements Tran
     }
 
     /** Passes buffered input to the engine unless reading is paused, and retains what it does not consume. */
-    private void deliver() {
-        if (delivering || redeliveryDue || paused || outputBlocked || input == null) {
+    private void deliver(boolean mayYield) {
+        if (delivering || !acceptsInput() || input == null) {
             return;
         }
         delivering = true;
         int available = input.readableBytes();
+        Meter outer = turns.start();
         try {
             if (engine != null || detectProtocol(input)) {
                 requireNonNull(engine).input(input);
+            }
+            if (mayYield) {
+                turns.check();
             }
         } catch (RuntimeException | Error e) {
             fail(e);
         } finally {
             delivering = false;
+            turns.stop(outer);
         }
         if (input.readableBytes() < available) {
             account.onInputConsumed();
@@ -241,12 +273,13 @@ final class NettyConnection extends ChannelInboundHandlerAdapter implements Tran
     }
 
     private void chargeInput() {
-        account.setInput((input == null ? 0L : input.capacity()) + (tls == null ? 0 : tls.retainedBytes()));
+        account.setInput((input == null ? 0L : input.capacity()) + (tls == null ? 0 : tls.retainedBytes())
+                + (engine == null ? 0 : engine.retainedBytes()));
     }
 
     /** Returns whether a client that is still connected waits for the broker to process its input. */
     boolean isBlockedByBroker() {
-        return (paused || redeliveryDue) && !inputEnded;
+        return (paused || redeliveryDue || turns.isWaiting()) && !inputEnded;
     }
 
     /** Does nothing while the engine is reading the buffer; {@link #deliver} releases it afterwards. */
@@ -302,7 +335,7 @@ final class NettyConnection extends ChannelInboundHandlerAdapter implements Tran
             loop.execute(() -> {
                 redeliveryDue = false;
                 if (!closing) {
-                    deliver();
+                    deliver(true);
                     trimInput();
                     continueReading();
                 }
@@ -318,7 +351,7 @@ final class NettyConnection extends ChannelInboundHandlerAdapter implements Tran
     }
 
     private boolean wantsInput() {
-        return !paused && !awaitsTurn && !outputBlocked && !redeliveryDue || closing;
+        return closing ? !turns.isWaiting() : acceptsInput() && !awaitsTurn;
     }
 
     private void adjustReading() {
@@ -389,7 +422,7 @@ final class NettyConnection extends ChannelInboundHandlerAdapter implements Tran
 
     /** Handles end of input. The close is deferred until a paused engine has processed the remaining input. */
     private void endInput() {
-        boolean consumed = !paused && !outputBlocked && !redeliveryDue;
+        boolean consumed = acceptsInput();
         if (draining && !closing) {
             if (consumed) {
                 notifyEngine(ProtocolEngine::inputEnded);
@@ -571,13 +604,33 @@ final class NettyConnection extends ChannelInboundHandlerAdapter implements Tran
         account.onHandshakeStep();
         int heldBytes = bytes.capacity() + PENDING_WRITE_BYTES;
         transferring = true;
-        ChannelFuture write = requireNonNull(context).writeAndFlush(bytes);
+        ChannelFuture write = tls == null ? requireNonNull(context).writeAndFlush(bytes) : encryptAndFlush(bytes);
         transferring = false;
         if (!write.isSuccess()) {
             account.addOutput(heldBytes);
             write.addListener(sent -> onSent(heldBytes, sent.cause()));
         }
         checkOutputLimit();
+    }
+
+    private ChannelFuture encryptAndFlush(ByteBuf bytes) {
+        Meter outer = turns.start();
+        try {
+            return requireNonNull(context).writeAndFlush(bytes);
+        } finally {
+            turns.stop(outer);
+        }
+    }
+
+    /** Returns whether the pipeline is writing the engine's output, which is already charged. */
+    boolean isTransferring() {
+        return transferring;
+    }
+
+    /** Charges a buffer that the pipeline has generated. */
+    void chargeUntilSent(int capacity, ChannelFuture sent) {
+        account.addOutput(capacity + PENDING_WRITE_BYTES);
+        sent.addListener(_ -> onSent(capacity + PENDING_WRITE_BYTES, null));
     }
 
     private void onSent(int heldBytes, @Nullable Throwable error) {
@@ -686,13 +739,17 @@ final class NettyConnection extends ChannelInboundHandlerAdapter implements Tran
             authenticated = true;
             connections.authenticated();
             account.onLoggedIn();
-            onHandshakeEnd.run();
+            turns.releaseHolder();
         }
     }
 
-    /** The action runs at the login and again when the connection closes. */
-    void whenHandshakeEnds(Runnable action) {
-        onHandshakeEnd = action;
+    /** An outbound connection needs no login. */
+    boolean isLoggedIn() {
+        return authenticated || protocols.isEmpty();
+    }
+
+    boolean isClosing() {
+        return closing;
     }
 
     boolean isAuthenticated() {
@@ -820,7 +877,7 @@ final class NettyConnection extends ChannelInboundHandlerAdapter implements Tran
         timeout.cancel();
         releaseInput();
         account.close();
-        onHandshakeEnd.run();
+        turns.close();
         connections.unregister(this);
         if (engine != null) {
             failures.runGuarded(engine::closed);

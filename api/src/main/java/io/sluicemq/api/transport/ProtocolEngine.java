@@ -18,6 +18,11 @@ public interface ProtocolEngine {
         return Integer.MAX_VALUE;
     }
 
+    /** Returns the memory of input that a layer below the protocol has consumed and still holds, for the socket to charge. */
+    default int retainedBytes() {
+        return 0;
+    }
+
     /** Called when {@link TransportConnection#isWritable} changes. */
     void writabilityChanged();
 

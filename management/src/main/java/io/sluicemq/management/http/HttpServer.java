@@ -231,6 +231,7 @@ public final class HttpServer implements AutoCloseable {
 
     private static void configureTls(SslContextFactory factory, HttpOptions.Tls tls) {
         factory.setSslContext(tls.context());
+        factory.setRenegotiationAllowed(false);
         factory.setIncludeProtocols(tls.versions().toArray(String[]::new));
     }
 

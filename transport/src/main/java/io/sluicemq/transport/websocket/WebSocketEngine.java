@@ -28,6 +28,9 @@ final class WebSocketEngine implements ProtocolEngine {
     private static final int MAX_DETECTION_BYTES = 512;
     private static final int HANDSHAKE_READ_BYTES = 4096;
     private static final int MAX_LOGGED_CHARACTERS = 200;
+    /** A frame can have six bytes, and a socket that has closed passes on megabytes at once. */
+    private static final int FRAMES_PER_STEP = 2048;
+
     private static final int END_OF_HEAD = 0x0D0A0D0A;
 
     private final WebSocketProtocol options;
@@ -52,6 +55,7 @@ final class WebSocketEngine implements ProtocolEngine {
     private long missingBytes;
     private int mask;
     private boolean fragmented;
+    private int framesInStep;
 
     WebSocketEngine(WebSocketProtocol options, TransportConnection socket) {
         this.options = options;
@@ -71,10 +75,22 @@ final class WebSocketEngine implements ProtocolEngine {
             }
             return;
         }
-        while (upgraded && connection.acceptsInput() && readFrame(in)) {
+        while (upgraded && connection.acceptsInput() && framesInStep < FRAMES_PER_STEP && readFrame(in)) {
             // Each call consumes a header, a control frame or a part of a payload.
         }
         deliver();
+        if (framesInStep == FRAMES_PER_STEP) {
+            framesInStep = 0;
+            if (connection.acceptsInput()) { // the socket delivers the rest in a later task, or in its next turn
+                socket.pauseReading();
+                socket.resumeReading();
+            }
+        }
+    }
+
+    @Override
+    public int retainedBytes() {
+        return payload.capacity();
     }
 
     private void upgrade(ByteBuf in) {
@@ -152,6 +168,7 @@ final class WebSocketEngine implements ProtocolEngine {
             return false;
         }
         mask = in.skipBytes(headerBytes).getInt(start + headerBytes - Integer.BYTES);
+        framesInStep++;
         if (opcode < WebSocketConnection.CLOSE) {
             fragmented = (first & WebSocketConnection.FINAL) == 0;
             missingBytes = length;

@@ -1,7 +1,7 @@
 package io.sluicemq.protocol.common.connection;
 
-import io.sluicemq.base.LogOrigin;
 import io.sluicemq.base.LogEvent;
+import io.sluicemq.base.LogOrigin;
 import io.sluicemq.base.LogRateLimiter;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;

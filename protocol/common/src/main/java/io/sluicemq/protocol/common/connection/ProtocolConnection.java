@@ -1,7 +1,5 @@
 package io.sluicemq.protocol.common.connection;
 
-import io.sluicemq.base.resource.Holder;
-import io.sluicemq.base.LogOrigin;
 import io.netty.buffer.ByteBuf;
 import io.netty.buffer.Unpooled;
 import io.sluicemq.api.BrokerError;
@@ -19,8 +17,10 @@ import io.sluicemq.api.transport.ConnectionHandover;
 import io.sluicemq.api.transport.ProtocolEngine;
 import io.sluicemq.api.transport.TransportConnection;
 import io.sluicemq.base.LogEvent;
+import io.sluicemq.base.LogOrigin;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
+import io.sluicemq.base.resource.Holder;
 import io.sluicemq.protocol.common.ProtocolContext;
 import java.time.Duration;
 import java.util.List;
@@ -308,8 +308,9 @@ public abstract class ProtocolConnection implements ProtocolEngine, SessionListe
         turns.open(connected.loopTime());
         timeout.cancel();
         phase = Phase.RUNNING;
-        String user = connected.holder() instanceof Holder holder ? holder.nameOf(Holder.Kind.USER) : null;        log.onOpened(LogOrigin.of(user == null ? "" : user, transport.peer().address()));
-inbound.onPermit(inbound.permit());
+        String user = connected.holder() instanceof Holder holder ? holder.nameOf(Holder.Kind.USER) : null;
+        log.onOpened(LogOrigin.of(user == null ? "" : user, transport.peer().address()));
+        inbound.onPermit(inbound.permit());
         if (drainTimeout != null) {
             connected.producers().deferBlockedPublishes(DEFERRAL_DELAY);
         }
