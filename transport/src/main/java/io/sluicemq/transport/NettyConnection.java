@@ -543,6 +543,11 @@ final class NettyConnection extends ChannelInboundHandlerAdapter implements Tran
     }
 
     @Override
+    public boolean hasUnsentOutput() {
+        return account.hasUnsentOutput();
+    }
+
+    @Override
     public void beforeStaging(StagedOutput layer) {
         staged = layer;
         unflushed.beforeWrite(this);

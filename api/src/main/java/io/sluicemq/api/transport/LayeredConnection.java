@@ -22,6 +22,11 @@ public interface LayeredConnection extends TransportConnection {
     }
 
     @Override
+    default boolean hasUnsentOutput() {
+        return socket().hasUnsentOutput();
+    }
+
+    @Override
     default boolean isReading() {
         return socket().isReading();
     }

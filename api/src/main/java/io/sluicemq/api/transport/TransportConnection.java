@@ -21,6 +21,11 @@ public interface TransportConnection {
      */
     boolean isWritable();
 
+    /** Returns whether the socket has refused output, so that whatever is written now waits until the peer reads. */
+    default boolean hasUnsentOutput() {
+        return !isWritable();
+    }
+
     /**
      * Returns false if reads are paused, by the protocol or because the peer does not read its output. Missing input
      * then does not mean that the peer is idle.

@@ -1,6 +1,7 @@
 package io.sluicemq.harness;
 
 import io.sluicemq.api.Callback;
+import io.sluicemq.api.admin.ConnectionView;
 import io.sluicemq.api.auth.Authenticator;
 import io.sluicemq.api.auth.SaslExchange;
 import io.sluicemq.api.auth.SaslStep;
@@ -144,6 +145,21 @@ public final class DeterministicBroker implements BrokerUnderTest {
             client.wire.loop().run(client.engine::closed);
             loops.runAll();
         }
+    }
+
+    /** Makes the broker's side of a {@linkplain #dial socket} full (false), or drains it. */
+    public void setReading(Socket socket, boolean reading) {
+        Client client = ((SimulatedSocket) socket).client();
+        client.wire.writable = reading;
+        client.wire.loop().run(client.engine::writabilityChanged);
+        loops.runAll();
+    }
+
+    /** Returns the connections as the admin API shows them. */
+    public List<ConnectionView> connections() {
+        var views = broker.operations(_ -> null).connections();
+        loops.runAll();
+        return views.join();
     }
 
     public BrokerCounters counters() {

@@ -28,6 +28,10 @@ final class SimulatedSocket extends Socket {
         this.protocols = protocols;
     }
 
+    DeterministicBroker.Client client() {
+        return client;
+    }
+
     @Override
     public OutputStream getOutputStream() {
         return new OutputStream() {

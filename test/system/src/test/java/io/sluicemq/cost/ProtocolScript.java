@@ -36,26 +36,26 @@ import org.apache.qpid.protonj2.types.transport.Open;
 import org.apache.qpid.protonj2.types.transport.Role;
 
 /** The bytes that an ordinary producer with confirms, and a consumer with acknowledgements, send in each protocol. */
-enum ProtocolScript {
+public enum ProtocolScript {
     AMQP091 {
         @Override
-        byte[] login(String client, boolean keepSession) {
+        public byte[] login(String client, boolean keepSession) {
             return join(RawFrames.protocolHeader(), RawFrames.startOkPlain("guest", "guest"),
                     RawFrames.tuneOk(16, 128 << 10, 60), RawFrames.connectionOpen("/"), RawFrames.channelOpen(1));
         }
 
         @Override
-        byte[] openProducer() {
+        public byte[] openProducer() {
             return RawFrames.confirmSelect(1, false);
         }
 
         @Override
-        byte[] subscribe() {
+        public byte[] subscribe() {
             return join(RawFrames.qos(1, 0, PREFETCH, false), RawFrames.consume(1, QUEUE, "c", _ -> {}));
         }
 
         @Override
-        byte[] publish(int first, int count, boolean persistent) {
+        public byte[] publish(int first, int count, boolean persistent) {
             return each(first, count, _ -> join(RawFrames.publish(1, "", QUEUE, false, false),
                     RawFrames.header(1, BODY.length, persistent ? RawFrames.persistent() : new byte[2]),
                     RawFrames.body(1, BODY)));
@@ -79,7 +79,7 @@ enum ProtocolScript {
         }
 
         @Override
-        byte[] login(String client, boolean keepSession) {
+        public byte[] login(String client, boolean keepSession) {
             return join(RawFrames.protocolHeader(1, 1, 0, 10), frames(
                     StructType.CONNECTION_START_OK.builder().set("mechanism", "PLAIN").set("response", new byte[2])
                             .set("client-properties", Map.of("qpid.session_flow", 1)),
@@ -90,7 +90,7 @@ enum ProtocolScript {
         }
 
         @Override
-        byte[] subscribe() {
+        public byte[] subscribe() {
             return frames(
                     consumer(StructType.MESSAGE_SUBSCRIBE).set("queue", QUEUE).set("accept-mode", 0)
                             .set("acquire-mode", 0),
@@ -104,7 +104,7 @@ enum ProtocolScript {
         }
 
         @Override
-        byte[] publish(int first, int count, boolean persistent) {
+        public byte[] publish(int first, int count, boolean persistent) {
             ByteBuf out = Unpooled.buffer();
             segments.write(out, SegmentFrames.COMMAND, SegmentFrames.FIRST_SEGMENT, StructType.MESSAGE_TRANSFER
                     .builder().set("destination", "").set("accept-mode", 1).set("acquire-mode", 0).encode());
@@ -126,23 +126,23 @@ enum ProtocolScript {
 
     AMQP10 {
         @Override
-        byte[] login(String client, boolean keepSession) {
+        public byte[] login(String client, boolean keepSession) {
             return join(Amqp10TestFrames.SASL, Amqp10TestFrames.plain("guest", "guest"), Amqp10TestFrames.AMQP,
                     frame(0, new Open().setContainerId(client)), frame(0, RawAmqp10Client.begin()));
         }
 
         @Override
-        byte[] openProducer() {
+        public byte[] openProducer() {
             return frame(0, RawAmqp10Client.sender(0, QUEUE));
         }
 
         @Override
-        byte[] subscribe() {
+        public byte[] subscribe() {
             return join(frame(0, RawAmqp10Client.receiver(0, QUEUE)), frame(0, RawAmqp10Client.credit(0, PREFETCH)));
         }
 
         @Override
-        byte[] publish(int first, int count, boolean persistent) {
+        public byte[] publish(int first, int count, boolean persistent) {
             byte[] sections = join(encode(new Header().setDurable(persistent)), encode(new Data(BODY)));
             return each(first, count, n -> frame(0, RawAmqp10Client.transfer(0, n), sections));
         }
@@ -167,21 +167,21 @@ enum ProtocolScript {
         }
 
         @Override
-        byte[] login(String client, boolean keepSession) {
+        public byte[] login(String client, boolean keepSession) {
             return join(text("ARTEMIS"), bytes(new PacketWriter().begin(PacketType.CREATE_SESSION, 1).string(client)
                     .int64(SESSION).int32(136).nullableString("guest").nullableString("guest").int32(100 << 10)
                     .bool(false).bool(true).bool(true).int32(100).nulls(2)));
         }
 
         @Override
-        byte[] subscribe() {
+        public byte[] subscribe() {
             return join(bytes(packet(PacketType.CREATE_CONSUMER).int64(0).simpleString(QUEUE).nulls(2).bool(true)),
                     bytes(packet(PacketType.CONSUMER_CREDITS).int64(0).int32(1 << 20)),
                     bytes(packet(PacketType.START)));
         }
 
         @Override
-        byte[] publish(int first, int count, boolean persistent) {
+        public byte[] publish(int first, int count, boolean persistent) {
             return join(bytes(packet(PacketType.REQUEST_CREDITS).int32(count * BODY.length).simpleString(QUEUE)),
                     each(first, count, n -> bytes(packet(PacketType.SEND).int32(PacketWriter.HEADER_BYTES + BODY.length)
                             .bytes(BODY).int64(0).nullableSimpleString(QUEUE).bool(false).int8(4).bool(persistent)
@@ -215,25 +215,25 @@ enum ProtocolScript {
         }
 
         @Override
-        byte[] login(String client, boolean keepSession) {
+        public byte[] login(String client, boolean keepSession) {
             return join(bytes(OpenWireFrames.wireFormat("1", 30_000)),
                     bytes(out -> out.command(OpenWireType.CONNECTION_INFO).begin(OpenWireType.CONNECTION_ID)
                             .string(client).string(null).string("guest").string("guest").zeros(6)));
         }
 
         @Override
-        byte[] openProducer() {
+        public byte[] openProducer() {
             return bytes(out -> out.command(OpenWireType.PRODUCER_INFO).producerId("producer", ID).zeros(3).int32(0));
         }
 
         @Override
-        byte[] subscribe() {
+        public byte[] subscribe() {
             return bytes(out -> out.command(OpenWireType.CONSUMER_INFO).consumerId("consumer", ID).bool(false)
                     .destination(queue).int32(PREFETCH).zeros(5).string(null).zeros(9));
         }
 
         @Override
-        byte[] publish(int first, int count, boolean persistent) {
+        public byte[] publish(int first, int count, boolean persistent) {
             return each(first, count, n -> bytes(out -> {
                 out.int8(OpenWireType.BYTES_MESSAGE).int32(n).bool(true).producerId("producer", ID).destination(queue);
                 messageId(out.zeros(2), 0).zeros(2).int32(0).string(null).bool(persistent).int64(0).int8(4);
@@ -251,17 +251,17 @@ enum ProtocolScript {
 
     STOMP {
         @Override
-        byte[] login(String client, boolean keepSession) {
+        public byte[] login(String client, boolean keepSession) {
             return text("CONNECT\naccept-version:1.2\nlogin:guest\npasscode:guest\n\n\0");
         }
 
         @Override
-        byte[] subscribe() {
+        public byte[] subscribe() {
             return text("SUBSCRIBE\nid:1\nack:client-individual\ndestination:/queue/" + QUEUE + "\n\n\0");
         }
 
         @Override
-        byte[] publish(int first, int count, boolean persistent) {
+        public byte[] publish(int first, int count, boolean persistent) {
             return each(first, count, _ -> join(text("SEND\ndestination:/queue/" + QUEUE + "\nreceipt:r\npersistent:"
                     + persistent + "\ncontent-length:" + BODY.length + "\n\n"), BODY, new byte[1]));
         }
@@ -279,18 +279,18 @@ enum ProtocolScript {
         private static final String TOPIC = "topic";
 
         @Override
-        byte[] login(String client, boolean keepSession) {
+        public byte[] login(String client, boolean keepSession) {
             return RawMqttClient.encode(
                     0x10, "MQTT", (byte) 4, (byte) (keepSession ? 0xC0 : 0xC2), 60, client, "guest", "guest");
         }
 
         @Override
-        byte[] subscribe() {
+        public byte[] subscribe() {
             return RawMqttClient.encode(0x82, 1, TOPIC, (byte) 1);
         }
 
         @Override
-        byte[] publish(int first, int count, boolean persistent) {
+        public byte[] publish(int first, int count, boolean persistent) {
             return each(first, count, n -> RawMqttClient.encode(0x32, TOPIC, n + 1, BODY));
         }
 
@@ -301,21 +301,21 @@ enum ProtocolScript {
         }
     };
 
-    static final String QUEUE = "orders";
+    public static final String QUEUE = "orders";
 
     private static final int PREFETCH = 500;
     private static final byte[] BODY = text("x".repeat(1024));
 
-    abstract byte[] login(String client, boolean keepSession);
+    public abstract byte[] login(String client, boolean keepSession);
 
-    byte[] openProducer() {
+    public byte[] openProducer() {
         return new byte[0];
     }
 
-    abstract byte[] subscribe();
+    public abstract byte[] subscribe();
 
     /** Publishes {@code count} messages. The messages of a connection are numbered from 0. */
-    abstract byte[] publish(int first, int count, boolean persistent);
+    public abstract byte[] publish(int first, int count, boolean persistent);
 
     /** Acknowledges each of those messages, given the bytes that delivered them. */
     abstract byte[] acknowledge(int first, int count, byte[] deliveries);

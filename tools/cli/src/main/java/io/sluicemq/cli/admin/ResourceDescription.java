@@ -5,6 +5,8 @@ import io.sluicemq.cli.http.RequestFailedException;
 import io.sluicemq.cli.text.JsonYamlCodec;
 import io.sluicemq.cli.text.TerminalEscaper;
 import io.sluicemq.management.http.flow.AddressReport;
+import io.sluicemq.management.http.flow.WaitReport;
+import io.sluicemq.management.http.route.RecordJson;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
@@ -163,11 +165,14 @@ final class ResourceDescription {
         out.flowControlIfPermitted(() -> {
             JsonNode why = out.include("why", api.get(HttpApiClient.path("why"), Map.of("subject", full)));
             out.section("Flow control");
-            if (why.path("addresses").isEmpty() && why.path("resource_alarm").isNull()) {
+            AddressReport addresses = AddressReport.fromJson(why);
+            List<String> waits = BlockedProducerReport.lines(RecordJson.read(why, WaitReport.class), addresses);
+            if (!addresses.addresses().isEmpty() || addresses.resourceAlarm() != null) {
+                out.indent(BlockedProducerReport.lines(addresses, full));
+            } else if (waits.isEmpty()) {
                 out.lines.add("  not blocked");
-            } else {
-                out.indent(BlockedProducerReport.lines(AddressReport.fromJson(why), full));
             }
+            out.indent(waits);
         });
         return out;
     }

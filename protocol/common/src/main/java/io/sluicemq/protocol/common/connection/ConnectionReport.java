@@ -130,6 +130,11 @@ public final class ConnectionReport {
         if (reason.isEmpty() && permit.readBytes() == 0) {
             reason = permitWaits.getFirst().reason().description();
         }
+        // Confirms, receipts and credit share the socket with deliveries in every protocol.
+        if (connection.hasProducers() && connection.describeOutputBacklog() instanceof String backlog) {
+            waits.put(WaitReason.OUTPUT, backlog);
+            reason = reason.isEmpty() ? WaitReason.OUTPUT.description() : reason;
+        }
         permitWaits.forEach(wait -> waits.put(wait.reason(), wait.holder()));
         if (alarmed) {
             waits.put(WaitReason.ALARM, alarm);

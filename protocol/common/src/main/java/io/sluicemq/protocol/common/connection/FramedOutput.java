@@ -38,6 +38,17 @@ final class FramedOutput {
         return !items.isEmpty();
     }
 
+    /** Names what a frame that is written now would wait for; null if it would go to the socket in this iteration. */
+    @Nullable
+    String describeBacklog() {
+        boolean unread = connection.transport().hasUnsentOutput();
+        if (!isHeld()) {
+            return unread ? "earlier output, which the client has not read" : null;
+        }
+        return "a delivery of " + items.getFirst().length() + " bytes, which "
+                + (unread ? "the client has not read" : "the broker is still sending");
+    }
+
     void add(FramedBody frames, @Nullable ChunkedBody chunks, Body.Data data) {
         // No error frame can be sent in the middle of a body.
         OutgoingBody body = new OutgoingBody(connection, chunks, data, this::pump, _ -> connection.abort());

@@ -152,7 +152,7 @@ public abstract class ProtocolConnection implements ProtocolEngine, SessionListe
     /** Called when an alarm or a full address blocks the whole connection, and with null when neither does. */
     protected void onBlockedChanged(@Nullable String reason) {}
 
-    /** Returns whether a resource alarm affects this client. */
+    /** Returns whether the client publishes, so that a resource alarm or delayed output can block it. */
     protected boolean hasProducers() {
         return inbound.hasPublished();
     }
@@ -416,6 +416,10 @@ public abstract class ProtocolConnection implements ProtocolEngine, SessionListe
             timeout.cancel();
             Objects.requireNonNullElse(successor, (Runnable) transport::close).run();
         }
+    }
+
+    final @Nullable String describeOutputBacklog() {
+        return framed.describeBacklog();
     }
 
     final void onBodyBytesSent(int bytes) {
