@@ -12,6 +12,7 @@ public enum WaitReason {
     CONGESTION("congested event loops to catch up"),
     JOURNAL_CAPACITY("the journal to accept more data"),
     JOURNAL_SYNC("the journal to sync"),
+    JOURNAL_READ("its blocked messages to be read back from the journal"),
     REPLICATION("a majority of the cluster to store the journal"),
     YIELDING("its turn on the event loop"),
     THROTTLED("consumers to catch up"),

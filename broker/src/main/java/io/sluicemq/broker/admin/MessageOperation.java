@@ -238,7 +238,7 @@ public class MessageOperation {
             }
         }));
         admission.blockedRequests(transaction)
-                .forEach(blocked -> progress.accept(status(State.BLOCKED, 0, blocked.error())));
+                .forEach(blocked -> progress.accept(status(State.BLOCKED, 0, blocked.blockingError())));
     }
 
     /** Returns false if the message reaches no queue. */

@@ -1,23 +1,31 @@
 package io.sluicemq.broker.flow;
 
+import static java.util.Objects.requireNonNull;
+
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.admin.Counter;
 import io.sluicemq.api.message.ConnectionIdentity;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.producer.BlockedReason;
+import io.sluicemq.api.producer.Producer;
+import io.sluicemq.api.producer.UncooperativeProducerAction;
+import io.sluicemq.api.session.Wait;
 import io.sluicemq.api.topology.QueueKind;
 import io.sluicemq.base.Histogram;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.broker.eventloop.QueueProxy;
 import io.sluicemq.broker.eventloop.RoutingResult;
+import io.sluicemq.broker.flow.AdmissionRequest.Stage;
 import io.sluicemq.broker.flow.SessionRateLimits.RatePermit;
 import io.sluicemq.broker.observe.metrics.LoopCounters;
 import io.sluicemq.broker.resource.capacity.CapacityAccount;
 import io.sluicemq.broker.resource.memory.InputBudget;
 import io.sluicemq.broker.resource.memory.LoopMemoryTracker;
+import io.sluicemq.broker.resource.memory.MemoryBudget;
 import io.sluicemq.broker.settings.AddressFullPolicy;
 import java.util.ArrayDeque;
+import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.Collection;
 import java.util.LinkedHashMap;
@@ -26,21 +34,29 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.function.Consumer;
-import java.util.function.Predicate;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Admits, blocks, rejects or drops the requests of one session, or the dead-lettered messages of one virtual host on
- * one loop. Capacity is reserved in all accounts or none; if one is full, its policy applies. Blocked requests wait in
- * their producer's {@link ProducerWaitQueue}. Owned by the submitting loop.
+ * The line in which the messages of one session wait until they can be stored, or the broker's own messages of one
+ * virtual host on one loop. Owned by the submitting loop.
  *
- * <p>Invariant: a request with no predecessor waits for an alarm, for a rate limit or at an account's gate, or is about to.
+ * <p>{@link #firstUnmet} tests the {@link Condition}s in order. A request that meets them all is admitted. Otherwise it
+ * enters the line, is charged for its memory, and records a {@link Wait} for the first condition that it does not meet.
+ * Whatever ends that wait calls {@link #retry}, which tests the request again and then its successors.
+ *
+ * <p>Invariant: every request in the line has exactly one {@link Wait}. One without a predecessor has a
+ * {@link BlockedRequest}, which arranges its next test, or is about to be tested.
  */
 @LoopOwned
 public final class AdmissionController {
 
+    private static final Condition[] CONDITIONS = Condition.values();
+
     /** The enqueues, beyond one per request, after which the admission of blocked requests yields the loop. */
     private static final int MAX_FAN_OUT = 2048;
+    /** Limits the requests of one task in the same way. */
+    private static final int MAX_RETRIES = 512;
 
     private final RoutingView host;
     private final Loop loop;
@@ -48,20 +64,20 @@ public final class AdmissionController {
     private final LoopMemoryTracker memory;
     private final Histogram blockedNanos;
     private final ConnectionIdentity client;
-    /** Keyed by the identity of the ordering scope: a producer, a transaction or a dead-letter source queue. */
-    private final Map<Object, ProducerWaitQueue> waitQueues = new LinkedHashMap<>(0);
     private final boolean internal;
-    private long nextSequence;
-    private InputBudget.@Nullable Account input;
+    /** The line. The key is the ordering scope: a producer, a transaction or a dead-letter source queue. */
+    private final Map<Object, ProducerWaitQueue> waitQueues = new LinkedHashMap<>(0);
+    /** The waits of the requests without a predecessor. */
+    private final Set<BlockedRequest> heads = new LinkedHashSet<>(0);
+
+    private int nextSequence;
+    private int blockedProducers;
     private long blockedBytes;
+    private boolean retryScheduled;
 
-    /** The requests without a predecessor that a resource alarm or a rate limit blocks. */
-    private final Set<BlockedRequest> awaitingAlarm = new LinkedHashSet<>(0);
-
-    private boolean alarmRetryScheduled;
+    private InputBudget.@Nullable Account input;
     /** Null if no rate limit can apply. */
     private @Nullable SessionRateLimits rates;
-
     /** Null unless the session defers blocked publishes. */
     private @Nullable PublishDeferrer deferrer;
 
@@ -78,29 +94,388 @@ public final class AdmissionController {
         this.internal = internal;
     }
 
-    Loop loop() {
-        return loop;
+    // ---- the conditions
+
+    /** Submits a request. Requests with the same {@code key} stay in order per target queue. */
+    public void submit(AdmissionRequest request, Object key) {
+        submit(request, key, loop.nanoTime());
     }
 
-    Set<BlockedRequest> awaitingAlarm() {
-        return awaitingAlarm;
+    /** Submits a request whose block timeout started at {@code sinceNanos}. */
+    public void submit(AdmissionRequest request, Object key, long sinceNanos) {
+        request.markSubmitted(nextSequence++, sinceNanos);
+        Object[] keys = deferrer != null || waitQueues.containsKey(key) ? request.orderKeys() : null;
+        boolean follows = keys != null && mustFollow(key, keys);
+        if (firstUnmet(request, follows, null) instanceof UnmetCondition unmet) {
+            // The drop policy may have removed queues. A deferred message keeps its place at its own queues.
+            enter(request, key, keys != null && (follows || isDeferred(request)) ? keys : request.orderKeys(), unmet);
+        }
     }
 
-    @Nullable
-    PublishDeferrer deferrer() {
-        return deferrer;
+    /**
+     * Returns the first condition that the request does not meet, or null once it is admitted or rejected.
+     *
+     * @param follows whether it has a predecessor in the line
+     * @param pool capacity granted by a gate, or null
+     */
+    private @Nullable UnmetCondition firstUnmet(
+            AdmissionRequest request, boolean follows, CapacityAccount.@Nullable Grant pool) {
+        int from = request.stage() == Stage.RESERVED ? Condition.CAPACITY.ordinal() + 1 : 0;
+        for (int i = from; i < CONDITIONS.length; i++) {
+            Condition condition = CONDITIONS[i];
+            UnmetCondition unmet = switch (condition) {
+                case ROUTE, CONTENT, LENGTH_PROMISE -> unmet(condition, request.pendingWork(condition));
+                case PREDECESSOR -> follows ? unmet(condition, "its earlier publishes") : barrier(request);
+                case ALARM -> isDeferred(request) ? null : unmet(condition, request.blockingAlarm());
+                case RATE -> unmet(condition, rateLimit(request));
+                case CAPACITY -> reserve(request, pool);
+            };
+            if (unmet != null || request.stage() == Stage.DONE) {
+                return unmet;
+            }
+        }
+        request.setStage(Stage.DONE);
+        request.onAdmitted();
+        return null;
     }
 
-    ConnectionIdentity client() {
-        return client;
+    private @Nullable UnmetCondition unmet(Condition condition, @Nullable String holder) {
+        return holder == null
+                ? null
+                : unmet(condition, new BlockedReason("", host.name(), holder, UncooperativeProducerAction.PAUSE));
     }
 
-    /** Counts the memory of blocked requests as a connection's input. */
-    public void chargeTo(InputBudget.Account account) {
+    private static @Nullable UnmetCondition unmet(Condition condition, @Nullable BlockedReason reason) {
+        return reason == null ? null : new UnmetCondition(condition, reason, null);
+    }
+
+    /** Applies the predecessors that are not in this line: deferred messages, and those of an earlier connection. */
+    private @Nullable UnmetCondition barrier(AdmissionRequest request) {
+        request.followDeferredMessages();
+        return isDeferred(request) ? null : unmet(Condition.PREDECESSOR, request.blockingBarrier());
+    }
+
+    /** A deferral queue is deleted when it stays empty, so a request for one must not wait for anything else. */
+    private boolean isDeferred(AdmissionRequest request) {
+        return deferrer != null && Arrays.stream(request.targets())
+                .anyMatch(target -> target.queue().kind().account() == QueueKind.Account.WAITING);
+    }
+
+    private @Nullable BlockedReason rateLimit(AdmissionRequest request) {
+        if (request.permit() == null && newPermit() instanceof RatePermit permit) {
+            request.setPermit(permit);
+            request.addMessagesTo(permit);
+        }
+        if (!(request.permit() instanceof RatePermit permit)) {
+            return null;
+        }
+        if (isDeferred(request)) {
+            permit.overdraw();
+        }
+        return permit.advance(request.overdraft());
+    }
+
+    /** Reserves capacity in all accounts or in none. The policy of a full account may reject the request instead. */
+    private @Nullable UnmetCondition reserve(AdmissionRequest request, CapacityAccount.@Nullable Grant pool) {
+        if (request.run() != null) {
+            request.refreshTargets(host);
+        }
+        request.setStage(Stage.RESERVING);
+        while (request.reserve(loop, pool) instanceof CapacityAccount full) {
+            AddressFullPolicy policy = AdmissionRequest.policy(full);
+            if (request.declines(policy)) {
+                request.setStage(Stage.DONE);
+                request.onRejected(full.fullError());
+                return null;
+            } else if (policy == AddressFullPolicy.DROP && !request.alwaysBlocks()) {
+                request.dropFor(full);
+            } else if (policy == AddressFullPolicy.FAIL && !request.alwaysBlocks()) {
+                request.refuse(full, full.fullError(), counters);
+                return null;
+            } else if (!request.canEverFit(full)) {
+                request.refuse(full, full.tooLargeError(request.bytesIn(full), request.messagesIn(full)), counters);
+                return null;
+            } else if (!request.tryFreeCapacity(full)) {
+                request.setStage(Stage.WAITING);
+                return new UnmetCondition(Condition.CAPACITY, full.blockedReason(), full);
+            }
+        }
+        request.setStage(Stage.RESERVED);
+        return null;
+    }
+
+    // ---- the line
+
+    private void enter(AdmissionRequest request, Object key, Object[] orderKeys, UnmetCondition unmet) {
+        ProducerWaitQueue queue = waitQueues.computeIfAbsent(key, ProducerWaitQueue::new);
+        AdmissionRequest previous = queue.append(request, orderKeys, unmet);
+        ProducerWaitQueue.Run run = requireNonNull(request.run());
+        boolean isHead = !run.hasPredecessor(request);
+        if (!isHead) {
+            run.setBehind(unmet, request.sinceNanos());
+        }
+        UnmetCondition cause = run.cause();
+        request.setParked(unmet.condition().blocksProducer());
+        if (request.isParked()) {
+            request.beforeParking(cause.reason(), previous, isHead);
+            count(request, 1);
+            if (queue.blockedSinceNanos().isEmpty()) {
+                queue.markBlocked(request.sinceNanos());
+                blockedProducers++;
+                counters.add(Counter.PRODUCERS_BLOCKED, internal ? 0 : 1);
+                counters.add(Counter.PRODUCER_BLOCKS, internal ? 0 : 1);
+            }
+        }
+        charge(request.memoryBytes(), MemoryBudget.largePart(request.memoryBytes()));
+        request.onBlocked(cause.account());
+        if (request.isParked() && request.producer() instanceof Producer producer) {
+            producer.onParked(cause.reason(), Math.toIntExact(request.sizeBytes()), request.chargedBytes());
+        }
+        if (isHead && request.run() != null && request.blocked() == null) { // the callbacks may re-enter
+            await(request, unmet, false);
+        }
+    }
+
+    private void await(AdmissionRequest request, UnmetCondition unmet, boolean granted) {
+        ProducerWaitQueue.Run run = requireNonNull(request.run());
+        BlockedRequest blocked = request.blocked() instanceof BlockedRequest known
+                ? known
+                : new BlockedRequest(this, run.waitQueue(), request, unmet);
+        heads.add(blocked);
+        run.setBlocked(blocked, unmet);
+        if (unmet.condition().compareTo(Condition.RATE) < 0) {
+            request.cancelRateWait();
+        }
+        blocked.await(unmet, granted);
+    }
+
+    /** Tests a request again, unless it has left the line or awaits a response. */
+    void retry(AdmissionRequest request, CapacityAccount.@Nullable Grant pool) {
+        resume(request.mayRetry() ? request : null, pool);
+    }
+
+    /**
+     * Tests a request and then its successors. Each stays first in line during its test, so that a re-entrant submission
+     * queues behind it.
+     *
+     * @param pool capacity granted by a gate, or null
+     */
+    void resume(@Nullable AdmissionRequest first, CapacityAccount.@Nullable Grant pool) {
+        ArrayDeque<AdmissionRequest> ready = new ArrayDeque<>();
+        AdmissionRequest working = null;
+        int fanOut = 0;
+        int retries = 0;
+        for (AdmissionRequest next = first; next != null; next = ready.pollFirst()) {
+            if (next.run() == null || (next != first && !next.mayRetry())) {
+                continue; // its session closed while earlier requests were admitted
+            }
+            QueueProxy[] targets = next.targets();
+            UnmetCondition unmet = firstUnmet(next, false, pool);
+            if (next.run() instanceof ProducerWaitQueue.Run run) {
+                if (unmet == null) {
+                    leave(next, ready);
+                } else {
+                    if (next.targets().length < targets.length && !isDeferred(next)) {
+                        run.waitQueue().releaseDropped(next, ready);
+                    }
+                    await(next, unmet, next == first && pool != null);
+                    working = unmet.condition().blocksProducer() ? working : next;
+                }
+            }
+            fanOut += targets.length - 1;
+            if (!ready.isEmpty() && (fanOut > MAX_FAN_OUT || ++retries == MAX_RETRIES)) {
+                loop.atIterationEnd(() -> ready.forEach(later -> retry(later, null)));
+                break;
+            }
+        }
+        if (pool != null && working != null && working.blocked() instanceof BlockedRequest blocked) {
+            blocked.keep(pool);
+        } else if (pool != null) {
+            pool.close(loop);
+        }
+    }
+
+    /** Takes a request out of the line, and adds those that are left without a predecessor to {@code ready}. */
+    private void leave(AdmissionRequest request, Collection<AdmissionRequest> ready) {
+        BlockedRequest blocked = request.blocked();
+        ProducerWaitQueue queue = requireNonNull(request.run()).waitQueue();
+        queue.remove(request, ready);
+        if (queue.isEmpty()) {
+            waitQueues.remove(queue.producer());
+            queue.blockedSinceNanos().ifPresent(this::onProducerUnblocked);
+        }
+        if (blocked != null) {
+            heads.remove(blocked);
+            blocked.stop();
+        }
+        if (request.isParked()) {
+            count(request, -1);
+        }
+        charge(-request.memoryBytes(), -MemoryBudget.largePart(request.memoryBytes()));
+        if (request.isParked() && request.producer() instanceof Producer producer) {
+            producer.onUnparked(Math.toIntExact(request.sizeBytes()), request.chargedBytes());
+        }
+    }
+
+    private void onProducerUnblocked(long sinceNanos) {
+        blockedProducers--;
+        if (!internal) {
+            counters.decrement(Counter.PRODUCERS_BLOCKED);
+            blockedNanos.record(loop.nanoTime() - sinceNanos);
+        }
+    }
+
+    private void count(AdmissionRequest request, int sign) {
+        counters.add(Counter.PARKED_MESSAGES, sign * request.publishes());
+        counters.add(Counter.PARKED_BYTES, sign * request.sizeBytes());
+    }
+
+    /** Adjusts the memory of the line. See {@link LoopMemoryTracker#adjust(long, long)}. */
+    public void charge(long deltaBytes, long largeDeltaBytes) {
+        blockedBytes += deltaBytes;
+        if (input != null) {
+            input.adjust(deltaBytes);
+            memory.adjustParked(deltaBytes);
+        }
+        memory.adjust(deltaBytes, largeDeltaBytes);
+    }
+
+    /**
+     * Retries the requests that wait for an alarm, a barrier or a rate limit. That happens in a later task, because the
+     * caller may be admitting a request.
+     */
+    public void retryBlocked() {
+        if (!waitQueues.isEmpty() && !retryScheduled) {
+            retryScheduled = true;
+            loop.execute(() -> {
+                retryScheduled = false;
+                heads.stream().filter(each -> each.condition() != Condition.CAPACITY).toList()
+                        .forEach(each -> retry(each.request(), null));
+            });
+        }
+    }
+
+    /** Tests a request again although it may wait at a gate, because its targets have changed. */
+    public void restart(AdmissionRequest request) {
+        if (request.stage() == Stage.WAITING && request.blocked() instanceof BlockedRequest blocked) {
+            blocked.stop();
+            retry(request, null);
+        }
+    }
+
+    // ---- leaving the line without admission
+
+    void onBlockTimeout(AdmissionRequest request, CapacityAccount full) {
+        end(List.of(request), each -> each.onBlockTimeout(full, counters));
+    }
+
+    /** Rejects all parked requests, reporting a timeout of {@code nanos}. */
+    public void rejectBlocked(long nanos) {
+        blockedRequests().stream().filter(AdmissionRequest::isParked).forEach(request -> reject(request, nanos));
+    }
+
+    void reject(AdmissionRequest request, long nanos) {
+        if (request.run() instanceof ProducerWaitQueue.Run run) {
+            reject(request, run.cause().account() instanceof CapacityAccount full
+                    ? full.timeoutError(nanos)
+                    : request.blockingError());
+        }
+    }
+
+    /** Rejects a request, or returns false if it is not in the line or has reserved its capacity. */
+    public boolean reject(AdmissionRequest request, BrokerError error) {
+        return !end(List.of(request), each -> each.onRejected(error)).isEmpty();
+    }
+
+    /** Rejects a request that has reserved its capacity, but cannot be stored. */
+    public void abandon(AdmissionRequest request, BrokerError error) {
+        request.release(loop, null);
+        request.setStage(Stage.WAITING);
+        reject(request, error);
+    }
+
+    /** Removes and returns the requests with this key, without completing them. */
+    public List<AdmissionRequest> withdraw(Object key) {
+        return end(List.copyOf(blockedRequests(key)), _ -> {});
+    }
+
+    public void cancel(Object key) {
+        end(List.copyOf(blockedRequests(key)), AdmissionRequest::onCancelled);
+    }
+
+    /** Cancels all requests that have reserved no capacity, and returns the number of the parked ones. */
+    public int close() {
+        return (int) end(blockedRequests(), AdmissionRequest::onCancelled).stream().filter(AdmissionRequest::isParked)
+                .count();
+    }
+
+    /** Ends and returns those of the requests that still wait without capacity, and then retries their successors. */
+    private List<AdmissionRequest> end(List<AdmissionRequest> requests, Consumer<AdmissionRequest> outcome) {
+        List<AdmissionRequest> ended = new ArrayList<>();
+        List<AdmissionRequest> ready = new ArrayList<>();
+        for (AdmissionRequest request : requests) {
+            if (request.run() != null && request.stage() == Stage.WAITING) {
+                leave(request, ready);
+                ended.add(request);
+            }
+        }
+        ended.forEach(outcome); // only now, because the callbacks may re-enter
+        ready.forEach(next -> retry(next, null));
+        return ended;
+    }
+
+    // ---- what waits
+
+    public boolean isIdle() {
+        return waitQueues.isEmpty();
+    }
+
+    /** Whether a request is parked, which the broker's own work cannot end. */
+    public boolean hasBlockedProducers() {
+        return blockedProducers > 0;
+    }
+
+    /** Whether an earlier request with the same key waits under one of these {@link AdmissionRequest#orderKeys}. */
+    public boolean mustFollow(Object key, Object[] orderKeys) {
+        return waitQueues.get(key) instanceof ProducerWaitQueue queue && queue.covers(orderKeys);
+    }
+
+    /** Returns the recorded waits of the requests without a predecessor, and of credit that awaits a rate limit. */
+    public List<Wait> waits() {
+        return Stream.concat(heads.stream().map(BlockedRequest::currentWait),
+                rates == null ? Stream.empty() : rates.waits()).toList();
+    }
+
+    /** Returns the requests with this key. Those that share an order key are in order. */
+    public Collection<AdmissionRequest> blockedRequests(Object key) {
+        return waitQueues.get(key) instanceof ProducerWaitQueue queue ? queue : List.of();
+    }
+
+    public List<AdmissionRequest> blockedRequests() {
+        return waitQueues.values().stream().flatMap(Collection::stream).toList();
+    }
+
+    /** Returns the memory that the line uses. */
+    public long blockedBytes() {
+        return blockedBytes;
+    }
+
+    /** Returns the name under which {@code why} shows the producer of a request with this key. */
+    public String describe(AdmissionRequest request, Object key) {
+        if (request.producer() instanceof Producer producer) {
+            return producer.description();
+        }
+        if (request.deferredIn() != null) {
+            return "deferred messages";
+        }
+        return internal ? "dead-lettering from " + key : String.valueOf(key);
+    }
+
+    // ---- the session
+
+    /** Counts the memory of the line as a connection's input, and applies that connection's rate limits. */
+    public void attach(InputBudget.Account account, SessionRateLimits limits) {
         input = account;
-    }
-
-    public void limitRatesWith(SessionRateLimits limits) {
         rates = limits;
     }
 
@@ -117,326 +492,29 @@ public final class AdmissionController {
         return permit == null || permit.isEmpty() ? null : permit;
     }
 
-    /** Returns a rate limit for which a request or a producer's credit waits, or null. */
-    public @Nullable BlockedReason blockingRateLimit() {
-        return rates == null ? null : rates.blockingLimit();
+    public void deferWith(PublishDeferrer value) {
+        deferrer = value;
+        heads.forEach(BlockedRequest::scheduleTimeout);
+    }
+
+    /** Returns null unless the session defers blocked publishes. */
+    public @Nullable PublishDeferrer deferrer() {
+        return deferrer;
     }
 
     boolean requestsTimeOut() {
         return rates != null && rates.requestsTimeOut();
     }
 
-    /** Returns the memory that blocked requests use. */
-    public long blockedBytes() {
-        return blockedBytes;
-    }
-
-    /** Charges the memory of a request that blocks, and counts it as parked. */
-    void park(AdmissionRequest request) {
-        long bytes = request.memoryBytes();
-        memory.charge(bytes);
-        addBlockedBytes(bytes);
-        counters.add(Counter.PARKED_MESSAGES, request.publishes());
-        counters.add(Counter.PARKED_BYTES, request.sizeBytes());
-    }
-
-    void unpark(AdmissionRequest request) {
-        long bytes = request.memoryBytes();
-        memory.release(bytes);
-        addBlockedBytes(-bytes);
-        counters.add(Counter.PARKED_MESSAGES, -request.publishes());
-        counters.add(Counter.PARKED_BYTES, -request.sizeBytes());
-    }
-
-    private void addBlockedBytes(long deltaBytes) {
-        blockedBytes += deltaBytes;
-        if (input != null) {
-            input.adjust(deltaBytes);
-            memory.adjustParked(deltaBytes);
-        }
-    }
-
     public boolean isInternal() {
         return internal;
     }
 
-    /** Whether no request is blocked. */
-    public boolean isIdle() {
-        return waitQueues.isEmpty();
+    public ConnectionIdentity client() {
+        return client;
     }
 
-    /** Returns an account at whose gate a request waits, or null. */
-    public @Nullable CapacityAccount blockingAccount() {
-        return blockedRequests().stream().filter(BlockedRequest::isAtGate).map(BlockedRequest::account).findFirst()
-                .orElse(null);
-    }
-
-    /** Whether an earlier request with the same key is blocked under one of these {@link AdmissionRequest#orderKeys}. */
-    public boolean mustFollow(Object key, Object[] orderKeys) {
-        ProducerWaitQueue queue = waitQueues.get(key);
-        return queue != null && queue.covers(orderKeys);
-    }
-
-    /** Submits a request. Requests with the same {@code key} stay in order per target queue. */
-    public void submit(AdmissionRequest request, Object key) {
-        submit(request, key, loop.nanoTime());
-    }
-
-    /** Submits a request whose block timeout started at {@code sinceNanos}. */
-    public void submit(AdmissionRequest request, Object key, long sinceNanos) {
-        request.markSubmitted(nextSequence++, sinceNanos);
-        if (!waitQueues.isEmpty() && mustFollow(key, request.orderKeys())) {
-            addBlocked(request, key).blockBehindPredecessor();
-        } else if (alarmOrRateLimit(request) instanceof BlockedReason alarm) {
-            addBlocked(request, key).block(null, alarm);
-        } else if (tryAdmit(request, null) instanceof CapacityAccount full) {
-            addBlocked(request, key).block(full, null);
-        }
-    }
-
-    private BlockedRequest addBlocked(AdmissionRequest request, Object key) {
-        ProducerWaitQueue queue = waitQueues.get(key);
-        if (queue == null) {
-            queue = new ProducerWaitQueue(request.sinceNanos());
-            waitQueues.put(key, queue);
-            if (!internal) {
-                counters.increment(Counter.PRODUCERS_BLOCKED);
-                counters.increment(Counter.PRODUCER_BLOCKS);
-            }
-        }
-        BlockedRequest blocked = new BlockedRequest(this, queue, key, request);
-        queue.add(blocked);
-        return blocked;
-    }
-
-    /** A deferral queue is deleted when it stays empty, so a request for one must not wait for anything else. */
-    private @Nullable BlockedReason alarmOrRateLimit(AdmissionRequest request) {
-        boolean deferred = deferrer != null
-                && Arrays.stream(request.targets())
-                        .anyMatch(target -> target.queue().kind().account() == QueueKind.Account.WAITING);
-        if (!deferred && request.blockingAlarm() instanceof BlockedReason alarm) {
-            request.cancelRateWait();
-            return alarm;
-        }
-        if (request.permit() == null && newPermit() instanceof RatePermit permit) {
-            request.setPermit(permit);
-            request.addMessagesTo(permit);
-            if (deferred) {
-                permit.overdraw();
-            }
-        }
-        return request.permit() == null ? null : request.permit().advance(request.overdraft());
-    }
-
-    /** Retries the requests that wait for an alarm, in a later task, because the caller may be admitting a request. */
-    public void onAlarmChanged() {
-        if (!waitQueues.isEmpty() && !alarmRetryScheduled) {
-            alarmRetryScheduled = true;
-            loop.execute(() -> {
-                alarmRetryScheduled = false;
-                List<BlockedRequest> waiting = List.copyOf(awaitingAlarm);
-                awaitingAlarm.clear();
-                waiting.forEach(blocked -> retry(blocked, null));
-            });
-        }
-    }
-
-    /**
-     * Retries a blocked request and then its successors. Those that still lack capacity wait at a gate.
-     *
-     * @param pool capacity granted by a gate, or null
-     */
-    void retry(BlockedRequest first, CapacityAccount.@Nullable Grant pool) {
-        ArrayDeque<BlockedRequest> ready = new ArrayDeque<>();
-        ready.add(first);
-        int fanOut = 0;
-        while (!ready.isEmpty()) {
-            if (fanOut > MAX_FAN_OUT) {
-                loop.atIterationEnd(() -> ready.forEach(later -> retry(later, null)));
-                break;
-            }
-            BlockedRequest next = ready.removeFirst();
-            if (!next.mayRetry()) {
-                continue; // its session closed while earlier requests were admitted
-            }
-            AdmissionRequest request = next.request();
-            if (alarmOrRateLimit(request) instanceof BlockedReason alarm) {
-                next.awaitAlarm(alarm);
-                continue;
-            }
-            request.refreshTargets(host);
-            QueueProxy[] targets = request.targets();
-            fanOut += targets.length - 1;
-            // The request stays at the head until admitted, so re-entrant submissions queue behind it.
-            next.admitting(true);
-            CapacityAccount full = tryAdmit(request, pool);
-            next.admitting(false);
-            if (full == null) {
-                unblock(next, ready);
-            } else {
-                if (targets != request.targets()) {
-                    dequeueDropped(next, ready);
-                }
-                if (next == first && pool != null) {
-                    next.onUnusableGrant(full);
-                } else {
-                    next.waitAt(full);
-                }
-            }
-        }
-        if (pool != null) {
-            pool.close(loop);
-        }
-    }
-
-    private void unblock(BlockedRequest blocked, ArrayDeque<BlockedRequest> ready) {
-        ProducerWaitQueue waitQueue = blocked.waitQueue();
-        if (waitQueue.requests().contains(blocked)) { // false if the session closed during admission
-            waitQueue.dequeue(blocked, blocked.orderKeys(), ready);
-            waitQueue.remove(blocked);
-            if (waitQueue.isEmpty()) {
-                waitQueues.remove(blocked.key());
-                recordUnblocked(waitQueue);
-            }
-        }
-        blocked.unblock();
-    }
-
-    private void recordUnblocked(ProducerWaitQueue waitQueue) {
-        if (!internal) {
-            counters.decrement(Counter.PRODUCERS_BLOCKED);
-            blockedNanos.record(loop.nanoTime() - waitQueue.sinceNanos());
-        }
-    }
-
-    /** Gives up the request's place at the queues that the drop policy has removed from it. */
-    private static void dequeueDropped(BlockedRequest blocked, ArrayDeque<BlockedRequest> ready) {
-        List<QueueProxy> targets = List.of(blocked.request().targets());
-        Predicate<Object> dropped = key -> key instanceof QueueProxy queue && !targets.contains(queue);
-        blocked.waitQueue().dequeue(blocked, Arrays.stream(blocked.orderKeys()).filter(dropped).toArray(), ready);
-        blocked.setOrderKeys(Arrays.stream(blocked.orderKeys()).filter(dropped.negate()).toArray());
-    }
-
-    void onBlockTimeout(BlockedRequest expired) {
-        CapacityAccount account = expired.account();
-        end(expired, request -> request.onBlockTimeout(account, counters));
-    }
-
-    /** Ends a blocked request without admitting it, and then retries its successors. */
-    private void end(BlockedRequest blocked, Consumer<AdmissionRequest> outcome) {
-        ArrayDeque<BlockedRequest> ready = new ArrayDeque<>();
-        unblock(blocked, ready);
-        outcome.accept(blocked.request());
-        ready.forEach(next -> retry(next, null));
-    }
-
-    /** Admits, rejects or drops the request and returns null, or returns the account on which it must block. */
-    @Nullable
-    CapacityAccount tryAdmit(AdmissionRequest request, CapacityAccount.@Nullable Grant pool) {
-        while (true) {
-            CapacityAccount full = request.reserve(loop, pool);
-            if (full == null) {
-                request.onAdmitted();
-                return null;
-            }
-            if (request.declines(AdmissionRequest.policy(full))) {
-                request.onRejected(full.fullError());
-                return null;
-            }
-            switch (request.alwaysBlocks() ? AddressFullPolicy.BLOCK : AdmissionRequest.policy(full)) {
-                case DROP -> request.dropFor(full);
-                case FAIL -> {
-                    request.refuse(full, full.fullError(), counters);
-                    return null;
-                }
-                case BLOCK, PAGE, RING -> {
-                    if (request.canEverFit(full)) {
-                        if (request.tryFreeCapacity(full)) {
-                            continue;
-                        }
-                        return full;
-                    }
-                    request.refuse(full, full.tooLargeError(request.bytesIn(full), request.messagesIn(full)), counters);
-                    return null;
-                }
-            }
-        }
-    }
-
-    /** Rejects all blocked requests, reporting a timeout of {@code nanos}. */
-    public void rejectBlocked(long nanos) {
-        for (BlockedRequest blocked : blockedRequests()) {
-            if (!blocked.isAdmitting() && blockedRequests(blocked.key()).contains(blocked)) {
-                reject(blocked, nanos);
-            }
-        }
-    }
-
-    /** Rejects a request, or returns false if it is not blocked. */
-    public boolean reject(Object key, AdmissionRequest request, BrokerError error) {
-        for (BlockedRequest blocked : blockedRequests(key)) {
-            if (blocked.request() == request && !blocked.isAdmitting()) {
-                end(blocked, each -> each.onRejected(error));
-                return true;
-            }
-        }
-        return false;
-    }
-
-    void reject(BlockedRequest blocked, long nanos) {
-        BrokerError error = blocked.timeoutError(nanos);
-        end(blocked, request -> request.onRejected(error));
-    }
-
-    public void deferWith(PublishDeferrer value) {
-        deferrer = value;
-        blockedRequests().forEach(BlockedRequest::onDeferrerChanged);
-    }
-
-    /** See {@link PublishDeferrer#divert}. */
-    public @Nullable RoutingResult divert(
-            Message message, RoutingResult route, @Nullable MulticastAccounts exchange) {
-        return deferrer == null ? null : deferrer.divert(message, message.sizeBytes(), route, exchange);
-    }
-
-    /** Like the above, for a message of this size that is not in memory. */
-    public @Nullable RoutingResult divert(
-            Message address, int sizeBytes, RoutingResult route, @Nullable MulticastAccounts exchange) {
-        return deferrer == null ? null : deferrer.divert(address, sizeBytes, route, exchange);
-    }
-
-    /** Removes and returns the blocked requests with this key, without completing them. */
-    List<AdmissionRequest> withdraw(Object key) {
-        List<BlockedRequest> all = List.copyOf(blockedRequests(key));
-        all.forEach(blocked -> unblock(blocked, new ArrayDeque<>()));
-        return all.stream().map(BlockedRequest::request).toList();
-    }
-
-    public void cancel(Object key) {
-        List.copyOf(blockedRequests(key)).forEach(blocked -> end(blocked, AdmissionRequest::onCancelled));
-    }
-
-    /** The blocked requests with this key, in submission order. */
-    public Collection<BlockedRequest> blockedRequests(Object key) {
-        ProducerWaitQueue queue = waitQueues.get(key);
-        return queue == null ? List.of() : queue.requests();
-    }
-
-    public List<BlockedRequest> blockedRequests() {
-        return waitQueues.values().stream().flatMap(queue -> queue.requests().stream()).toList();
-    }
-
-    /** Cancels all blocked requests and returns their number. */
-    public int close() {
-        List<BlockedRequest> ended = blockedRequests().stream().filter(each -> !each.isAdmitting()).toList();
-        waitQueues.values().forEach(waitQueue -> {
-            waitQueue.clear();
-            recordUnblocked(waitQueue);
-        });
-        waitQueues.clear();
-        // Unblock all requests before running their callbacks, which may re-enter.
-        ended.forEach(BlockedRequest::unblock);
-        ended.forEach(blocked -> blocked.request().onCancelled());
-        return ended.size();
+    Loop loop() {
+        return loop;
     }
 }

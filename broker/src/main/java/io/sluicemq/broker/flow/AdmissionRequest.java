@@ -7,6 +7,7 @@ import io.sluicemq.api.admin.Counter;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.producer.BlockedReason;
 import io.sluicemq.api.producer.Producer;
+import io.sluicemq.api.session.Wait;
 import io.sluicemq.base.Loop;
 import io.sluicemq.broker.eventloop.QueueProxy;
 import io.sluicemq.broker.flow.SessionRateLimits.RatePermit;
@@ -23,28 +24,119 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * An all-or-nothing request for capacity in a set of accounts: a publish, a dead-lettered message, a commit or a
- * request for credit. Owned by the submitting loop. {@code target} parameters index {@link #targets()}.
+ * request for credit. It is the object that waits in the line, and supplies what each {@link Condition} needs to know.
+ * Owned by the submitting loop. {@code target} parameters index {@link #targets()}.
  */
 public abstract class AdmissionRequest {
 
     private static final CapacityAccount[] NO_ACCOUNTS = {};
 
+    private static final boolean[] NOT_RESERVED = {};
+
+    /** A request can be cancelled or rejected from outside only while it is {@code WAITING}. */
+    enum Stage {
+        WAITING, RESERVING, RESERVED, DONE
+    }
+
     private QueueProxy[] targets;
     /** Exchange accounts, which are charged once per message in addition to the queues. */
-    private final CapacityAccount[] exchanges;
-    private boolean[] reserved = {};
+    private CapacityAccount[] exchanges;
+    private boolean[] reserved = NOT_RESERVED;
     /** Gates that already served this request. Without this it could move between several gates forever. */
     private Set<CapacityAccount> servedGates = Set.of();
     /** Null until the request has no predecessor and a rate limit may apply. */
     private @Nullable RatePermit permit;
 
-    private long seq;
+    /** Its place in the line, or null. */
+    private ProducerWaitQueue.@Nullable Run run;
+
+    private Stage stage = Stage.WAITING;
+    /** Whether it has entered the line for a condition that blocks its producer. */
+    private boolean parked;
+    private int seq;
     private long sinceNanos;
 
     protected AdmissionRequest(QueueProxy[] targets, CapacityAccount... exchanges) {
         this.targets = targets;
         this.exchanges = exchanges;
     }
+
+    // ---- its place in the line
+
+    /** Returns what it waits for, or null if it is not in the line. */
+    public final @Nullable Wait currentWait() {
+        return run == null ? null : run.waitOf(this);
+    }
+
+    /** Whether it is in the line, and has reserved no capacity. */
+    public final boolean isWaiting() {
+        return run != null && stage == Stage.WAITING;
+    }
+
+    public final boolean hasPredecessor() {
+        return run != null && run.hasPredecessor(this);
+    }
+
+    /** Returns the request without a predecessor that this one waits for, or this one. Call while it is in the line. */
+    public final AdmissionRequest head() {
+        return requireNonNull(run).head();
+    }
+
+    /** Returns the key with which it was submitted. Call while it is in the line. */
+    public final Object scope() {
+        return requireNonNull(run).waitQueue().producer();
+    }
+
+    /** Returns null unless it has no predecessor and has failed a condition. */
+    public final @Nullable BlockedRequest blocked() {
+        return run == null ? null : run.blocked(this);
+    }
+
+    /** Whether it has no predecessor, is not being tested, and awaits no response. */
+    public final boolean mayRetry() {
+        return run != null && !hasPredecessor() && (stage == Stage.WAITING || stage == Stage.RESERVED)
+                && !(blocked() instanceof BlockedRequest blocked && blocked.awaitsResponse());
+    }
+
+    /** Describes what blocks it or its predecessor. Call while it is in the line. */
+    public final BrokerError blockingError() {
+        UnmetCondition cause = requireNonNull(run).cause();
+        return cause.account() instanceof CapacityAccount full
+                ? full.fullError()
+                : new BrokerError.Unavailable(cause.reason().limit());
+    }
+
+    final ProducerWaitQueue.@Nullable Run run() {
+        return run;
+    }
+
+    final void setRun(ProducerWaitQueue.@Nullable Run run) {
+        this.run = run;
+    }
+
+    final Stage stage() {
+        return stage;
+    }
+
+    final void setStage(Stage stage) {
+        this.stage = stage;
+    }
+
+    public final boolean isParked() {
+        return parked;
+    }
+
+    final void setParked(boolean parked) {
+        this.parked = parked;
+    }
+
+    /** Skips the conditions up to capacity, because its producer's credit has reserved that in these targets. */
+    public final void markReserved(boolean[] inTargets) {
+        reserved = inTargets;
+        stage = Stage.RESERVED;
+    }
+
+    // ---- what it needs
 
     final CapacityAccount[] exchanges() {
         return exchanges;
@@ -100,14 +192,38 @@ public abstract class AdmissionRequest {
     /** Some of the request's messages, or probes with their addresses, from which {@code why} finds the route. */
     protected abstract List<Message> routedMessages();
 
-    /** Called once when the request blocks, because it or a predecessor waits for this account, or an alarm if null. */
+    /** Returns its part of the connection's parking limit. */
+    protected int chargedBytes() {
+        return Math.toIntExact(sizeBytes());
+    }
+
+    /**
+     * Called before a parked request is charged, which is the last chance to change {@link #chargedBytes}.
+     *
+     * @param previous the request before it if that has the same order keys, or null
+     * @param first whether it has no predecessor
+     */
+    protected void beforeParking(BlockedReason reason, @Nullable AdmissionRequest previous, boolean first) {}
+
+    /** Called once when the request enters the line, with the account for which it or a predecessor waits, or null. */
     protected void onBlocked(@Nullable CapacityAccount full) {}
 
-    /** Called when the request blocks, and when it moves between an alarm and an account. */
-    protected void onBlockedReasonChanged(BlockedReason reason) {
-        if (producer() instanceof Producer producer) {
-            producer.onBlockedReasonChanged(reason);
-        }
+    /** Returns the holder of a condition that the broker's own work has yet to meet, or null if that is met. */
+    protected @Nullable String pendingWork(Condition condition) {
+        return null;
+    }
+
+    /** Starts the {@link #pendingWork}, and runs {@code done} in a later task. */
+    protected void startWork(Condition condition, Runnable done) {
+        throw new IllegalStateException("no work meets " + condition);
+    }
+
+    /** Changes the targets to a deferral queue if the request would otherwise overtake the messages in it. */
+    protected void followDeferredMessages() {}
+
+    /** Returns the message of an earlier connection for which the request must wait, or null. */
+    protected @Nullable BlockedReason blockingBarrier() {
+        return null;
     }
 
     /**
@@ -140,6 +256,7 @@ public abstract class AdmissionRequest {
 
     /** Counts a rejection by the policy of an account, and reports it. */
     final void refuse(CapacityAccount full, BrokerError error, LoopCounters counters) {
+        stage = Stage.DONE;
         counters.increment(Counter.REFUSED_BY_POLICY);
         full.recordRejected();
         onRejected(error);
@@ -178,7 +295,7 @@ public abstract class AdmissionRequest {
         return reserved[target];
     }
 
-    final void markSubmitted(long sequence, long nowNanos) {
+    final void markSubmitted(int sequence, long nowNanos) {
         seq = sequence;
         sinceNanos = nowNanos;
     }
@@ -190,12 +307,18 @@ public abstract class AdmissionRequest {
         servedGates.add(account);
     }
 
-    final long sequence() {
+    /** Returns a number that grows with each submission to one line, and may wrap around. */
+    public final int sequence() {
         return seq;
     }
 
     protected final long sinceNanos() {
         return sinceNanos;
+    }
+
+    /** Makes its timeouts start later. */
+    protected final void postpone(long nanos) {
+        sinceNanos += nanos;
     }
 
     long bytesFor(QueueProxy target) {
@@ -227,15 +350,6 @@ public abstract class AdmissionRequest {
     /** The number of parked messages that this request counts as. */
     public int publishes() {
         return 1;
-    }
-
-    /** The number of messages that {@code why} shows for this request. */
-    protected int reportedMessages() {
-        return publishes();
-    }
-
-    protected long reportedBytes() {
-        return sizeBytes();
     }
 
     /** The size that counts as parked, including a body that is in the journal. */
@@ -319,6 +433,11 @@ public abstract class AdmissionRequest {
 
     /** Called before a request that has waited is tried. */
     public void refreshTargets(RoutingView host) {}
+
+    final void setTargets(QueueProxy[] queues, CapacityAccount[] accounts) {
+        targets = queues;
+        exchanges = accounts;
+    }
 
     final void addTargets(List<QueueProxy> added) {
         targets = Stream.concat(Stream.of(targets), added.stream()).toArray(QueueProxy[]::new);

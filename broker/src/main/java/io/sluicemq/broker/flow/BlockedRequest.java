@@ -2,27 +2,25 @@ package io.sluicemq.broker.flow;
 
 import static java.util.Objects.requireNonNull;
 
-import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.message.Message;
-import io.sluicemq.api.producer.BlockedReason;
 import io.sluicemq.api.producer.Producer;
+import io.sluicemq.api.session.Wait;
 import io.sluicemq.api.topology.QueueKind;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
-import io.sluicemq.broker.flow.SessionRateLimits.RatePermit;
 import io.sluicemq.broker.resource.capacity.CapacityAccount;
 import io.sluicemq.broker.resource.capacity.CapacityRequest;
 import io.sluicemq.broker.settings.AddressLimits;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
-import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * An admission request that waits for capacity, or for a resource alarm or rate limit, which it treats alike. Owned by the submitting loop.
+ * The wait of a request that has no predecessor: its {@link Wait}, and whatever will end it. Owned by the submitting
+ * loop.
  *
- * <p>Invariant: a request without a predecessor waits for an alarm, is backing off or has exactly one
- * {@link CapacityRequest}, at a gate or in flight. A request with a predecessor has no ticket.
+ * <p>Invariant: a request that waits for capacity is backing off or has exactly one {@link CapacityRequest}, at a gate
+ * or in flight. No other request has a ticket.
  */
 @LoopOwned
 public final class BlockedRequest implements CapacityRequest.Requester {
@@ -38,130 +36,111 @@ public final class BlockedRequest implements CapacityRequest.Requester {
     private final AdmissionController admission;
     private final Loop loop;
     private final ProducerWaitQueue waitQueue;
-    private final Object key;
     private final AdmissionRequest request;
-    /** The {@link AdmissionRequest#orderKeys} under which it is in line. */
-    private Object[] orderKeys;
-    private int predecessors;
+    private UnmetCondition unmet;
+    private Wait wait;
     private @Nullable CapacityRequest ticket;
-    /** The account that last blocked this request or, initially, its predecessor. */
-    private @Nullable CapacityAccount account;
-    /** The alarm that has done so instead. */
-    private @Nullable BlockedReason alarm;
-    private Loop.@Nullable Timer timeoutTimer;
-    private int unusableGrants;
-    private Loop.@Nullable Timer backoffTimer;
-    private boolean admitting;
-    private boolean finished;
+    /** The rest of a gate's grant, which this request keeps for its successors while the broker works on it. */
+    private CapacityAccount.@Nullable Grant pool;
 
-    BlockedRequest(AdmissionController admission, ProducerWaitQueue waitQueue, Object key, AdmissionRequest request) {
+    private Loop.@Nullable Timer timer;
+    private int unusableGrants;
+
+    BlockedRequest(AdmissionController admission, ProducerWaitQueue waitQueue, AdmissionRequest request,
+            UnmetCondition unmet) {
         this.admission = admission;
         this.loop = admission.loop();
         this.waitQueue = waitQueue;
-        this.key = key;
         this.request = request;
-        this.orderKeys = request.orderKeys();
-    }
-
-    Object[] orderKeys() {
-        return orderKeys;
-    }
-
-    void setOrderKeys(Object[] orderKeys) {
-        this.orderKeys = orderKeys;
+        this.unmet = unmet;
+        this.wait = unmet.toWait(request.sinceNanos());
     }
 
     public AdmissionRequest request() {
         return request;
     }
 
-    public ProducerWaitQueue waitQueue() {
-        return waitQueue;
+    public Condition condition() {
+        return unmet.condition();
     }
 
-    Object key() {
-        return key;
+    public Wait currentWait() {
+        return wait;
     }
 
-    /** Call while the request waits at a gate. */
+    /** Call while the request waits for capacity. */
     CapacityAccount account() {
-        return requireNonNull(account);
+        return requireNonNull(unmet.account());
     }
 
-    boolean isAtGate() {
-        return ticket != null;
+    /** Whether a gate or the broker's own work will continue the request, so that nothing else may. */
+    boolean awaitsResponse() {
+        return ticket != null || !condition().blocksProducer();
     }
 
-    /** Describes what blocks the request. */
-    public BrokerError error() {
-        return alarm == null ? account().fullError() : new BrokerError.Unavailable(alarm.limit());
-    }
-
-    BrokerError timeoutError(long nanos) {
-        return alarm == null ? account().timeoutError(nanos) : error();
-    }
-
-    void addPredecessor() {
-        predecessors++;
-    }
-
-    /** Returns whether the request is now first for all its targets. */
-    boolean removePredecessor() {
-        return --predecessors == 0;
-    }
-
-    public boolean hasPredecessor() {
-        return predecessors > 0;
-    }
-
-    void admitting(boolean now) {
-        admitting = now;
-    }
-
-    boolean isAdmitting() {
-        return admitting;
-    }
-
-    /** Whether the request has no predecessor and is not awaiting a gate's response. */
-    public boolean mayRetry() {
-        return !finished && !admitting && predecessors == 0 && ticket == null;
-    }
-
-    void blockBehindPredecessor() {
-        BlockedRequest first = waitQueue.first(this);
-        block(first.account, first.alarm);
-    }
-
-    /** Charges the request's memory, notifies its producer and starts to wait, for the alarm unless that is null. */
-    void block(@Nullable CapacityAccount full, @Nullable BlockedReason blockingAlarm) {
-        account = full;
-        alarm = blockingAlarm;
-        BlockedReason reason = blockingAlarm == null ? account().blockedReason() : blockingAlarm;
-        admission.park(request);
-        request.onBlocked(full);
-        request.onBlockedReasonChanged(reason);
-        if (request.producer() != null) {
-            request.producer().onParked(reason, Math.toIntExact(request.sizeBytes()));
+    /**
+     * Records the condition and waits for it. The block timeout and deferral belong to a full address.
+     *
+     * @param granted whether another account has just granted capacity to the request
+     */
+    void await(UnmetCondition next, boolean granted) {
+        if (!next.equals(unmet)) {
+            unmet = next;
+            wait = next.toWait(request.sinceNanos());
         }
-        if (mayRetry()) {
-            if (blockingAlarm == null) {
-                waitAt(account());
-            } else {
-                awaitAlarm(blockingAlarm);
+        cancelTimer();
+        if (condition().blocksProducer() && request.producer() instanceof Producer producer) {
+            producer.onBlockedReasonChanged(next.reason());
+        }
+        switch (condition()) {
+            case ROUTE, CONTENT, LENGTH_PROMISE -> request.startWork(condition(), this::onWorkDone);
+            case PREDECESSOR, ALARM -> scheduleTimeout(); // until AdmissionController.retryBlocked
+            case RATE -> {
+                requireNonNull(request.permit()).await(() -> admission.retry(request, null));
+                scheduleTimeout();
+            }
+            case CAPACITY -> {
+                if (granted && ++unusableGrants % MAX_UNUSABLE_GRANTS == 0) {
+                    backOff();
+                } else {
+                    enterGate();
+                }
             }
         }
     }
 
-    void unblock() {
-        finished = true;
+    private void onWorkDone() {
+        CapacityAccount.Grant kept = pool;
+        pool = null;
+        admission.resume(request, kept);
+    }
+
+    void keep(CapacityAccount.Grant rest) {
+        pool = rest;
+    }
+
+    /** Gives up the ticket, the turn in a rate limit, the timer and the grant. */
+    void stop() {
         request.cancelRateWait();
-        stopTimers();
+        cancelTimer();
         leaveGate();
-        admission.awaitingAlarm().remove(this);
-        admission.unpark(request);
-        if (request.producer() != null) {
-            request.producer().onUnparked(Math.toIntExact(request.sizeBytes()));
+        if (pool != null) {
+            pool.close(loop);
+            pool = null;
         }
+    }
+
+    // ---- gates
+
+    private void enterGate() {
+        CapacityAccount full = account();
+        long[] demand = waitQueue.demand(request, full);
+        CapacityRequest next = new CapacityRequest(
+                full, this, loop, admission.isInternal(), request.neededBytes(full), request.neededMessages(full),
+                demand[0], demand[1], request.sinceNanos(), full.limits());
+        ticket = next;
+        scheduleTimeout();
+        loop.send(full.home(), () -> full.gate().enter(next));
     }
 
     private void leaveGate() {
@@ -172,79 +151,23 @@ public final class BlockedRequest implements CapacityRequest.Requester {
         }
     }
 
-    /**
-     * No timeout applies, because {@code block-timeout} and deferral belong to a full address. A reason that names an
-     * address stands for its deferred messages, which the request may join.
-     */
-    void awaitAlarm(BlockedReason reason) {
-        account = null;
-        alarm = reason;
-        stopTimers();
-        admission.awaitingAlarm().add(this);
-        if (request.permit() instanceof RatePermit permit && permit.reason() != null) {
-            awaitRateLimit(permit);
-        } else if (!reason.isAlarm() && admission.deferrer() instanceof PublishDeferrer deferrer) {
-            timeoutTimer = loop.schedule(Math.max(0, request.sinceNanos() + deferrer.delayNanos() - loop.nanoTime()),
-                    () -> deferrer.defer(this, messages()));
-        }
-        request.onBlockedReasonChanged(reason);
-    }
-
-    /** A call that would time out in the client passes early. Its producer then waits for credit instead. */
-    private void awaitRateLimit(RatePermit permit) {
-        permit.await(this::retryRateLimit);
-        if (admission.deferrer() instanceof PublishDeferrer deferrer && admission.requestsTimeOut()) {
-            timeoutTimer = loop.schedule(request.sinceNanos() + deferrer.delayNanos() - loop.nanoTime(), () -> {
-                if (isAwaited()) {
-                    permit.overdraw();
-                    retryRateLimit();
-                }
-            });
-        }
-    }
-
-    private void retryRateLimit() {
-        admission.awaitingAlarm().remove(this);
-        admission.retry(this, null);
-    }
-
-    private boolean isAwaited() {
-        return waitQueue.requests().size() == 1 || parkedBytes() <= MAX_AWAITED_BYTES;
-    }
-
-    /** Waits at the gate of the full account. */
-    void waitAt(CapacityAccount full) {
-        account = full;
-        if (alarm != null) {
-            alarm = null;
-            request.onBlockedReasonChanged(full.blockedReason());
-        }
-        long[] demand = waitQueue.demand(this, full);
-        CapacityRequest next = new CapacityRequest(
-                full, this, loop, admission.isInternal(), request.neededBytes(full), request.neededMessages(full),
-                demand[0], demand[1], request.sinceNanos(), full.limits());
-        ticket = next;
-        scheduleTimeout();
-        loop.send(full.home(), () -> full.gate().enter(next));
-    }
-
     @Override
     public void onGranted(CapacityRequest granted, long bytes, long messages) {
-        CapacityAccount.Grant pool = new CapacityAccount.Grant(granted.account(), bytes, messages);
+        CapacityAccount.Grant grant = new CapacityAccount.Grant(granted.account(), bytes, messages);
         if (granted != ticket) {
-            pool.close(loop);
+            grant.close(loop);
             return;
         }
         ticket = null;
         request.markServed(granted.account());
-        admission.retry(this, pool);
+        admission.retry(request, grant);
     }
 
     @Override
     public void retry(CapacityRequest ended) {
         if (ended == ticket) {
             ticket = null;
-            admission.retry(this, null);
+            admission.retry(request, null);
         }
     }
 
@@ -253,85 +176,69 @@ public final class BlockedRequest implements CapacityRequest.Requester {
         return request.alwaysBlocks();
     }
 
-    /** Called when one account granted capacity but {@code full} has none. */
-    void onUnusableGrant(CapacityAccount full) {
-        if (++unusableGrants < MAX_UNUSABLE_GRANTS) {
-            waitAt(full);
-        } else {
-            unusableGrants = 0;
-            backOff(full);
-        }
-    }
-
     /** Breaks a livelock in which requests that need several accounts are each repeatedly granted only one. */
-    private void backOff(CapacityAccount full) {
-        account = full;
-        long nanos = BACKOFF_NANOS * (1 + request.sequence() % BACKOFF_SPREAD);
-        backoffTimer = loop.schedule(nanos, () -> {
-            backoffTimer = null;
-            if (mayRetry()) {
-                admission.retry(this, null);
+    private void backOff() {
+        timer = loop.schedule(BACKOFF_NANOS * (1 + Math.floorMod(request.sequence(), BACKOFF_SPREAD)),
+                () -> admission.retry(request, null));
+    }
+
+    // ---- timeouts
+
+    /** Starts the one timer that may end the current wait. */
+    void scheduleTimeout() {
+        PublishDeferrer deferrer = request instanceof PublishDeferrer.Deferrable ? admission.deferrer() : null;
+        if (ticket != null && account().limits().blockTimeoutNanos() != AddressLimits.NONE && !admission.isInternal()) {
+            after(account().limits().blockTimeoutNanos(), () -> admission.onBlockTimeout(request, account()));
+        } else if (deferrer == null) {
+            return;
+        } else if (ticket != null) {
+            if (account().queueKind() instanceof QueueKind kind && kind.account() == QueueKind.Account.WAITING) {
+                after(deferrer.delayNanos() / 4, this::overdrawAccount);
+            } else {
+                after(deferrer.delayNanos(), () -> deferrer.onBlockedTooLong(request, account()));
             }
-        });
-    }
-
-    // ---- block timeout
-
-    void onDeferrerChanged() {
-        if (ticket != null) {
-            scheduleTimeout();
-        } else if (alarm != null && !alarm.isAlarm() && admission.awaitingAlarm().contains(this)) {
-            awaitAlarm(alarm);
+        } else if (condition() == Condition.PREDECESSOR && !unmet.reason().isAlarm()) {
+            // The reason names an address, whose deferred messages the request may join.
+            after(deferrer.delayNanos(), () -> deferrer.defer(request, messages()));
+        } else if (condition() == Condition.RATE && admission.requestsTimeOut()) {
+            after(deferrer.delayNanos(), this::overdrawRate);
         }
     }
 
-    private void scheduleTimeout() {
-        if (timeoutTimer != null) {
-            timeoutTimer.cancel();
-            timeoutTimer = null;
-        }
-        long limitNanos = account().limits().blockTimeoutNanos();
-        if (limitNanos != AddressLimits.NONE && !admission.isInternal()) {
-            long waited = loop.nanoTime() - request.sinceNanos();
-            timeoutTimer = loop.schedule(Math.max(0, limitNanos - waited), this::onTimeout);
-        } else if (admission.deferrer() != null && request instanceof PublishDeferrer.Deferrable) {
-            PublishDeferrer deferrer = admission.deferrer();
-            long waited = loop.nanoTime() - request.sinceNanos();
-            timeoutTimer =
-                    account().queueKind() instanceof QueueKind kind && kind.account() == QueueKind.Account.WAITING
-                            ? loop.schedule(Math.max(0, deferrer.delayNanos() / 4 - waited), this::overdraw)
-                            : loop.schedule(Math.max(0, deferrer.delayNanos() - waited),
-                                    () -> deferrer.onBlockedTooLong(this));
+    private void after(long waitedNanos, Runnable task) {
+        cancelTimer();
+        timer = loop.schedule(Math.max(0, request.sinceNanos() + waitedNanos - loop.nanoTime()), task);
+    }
+
+    private void cancelTimer() {
+        if (timer != null) {
+            timer.cancel();
+            timer = null;
         }
     }
 
     /** A full deferral queue only slows down a client that waits for its response, because the call would time out. */
-    private void overdraw() {
-        timeoutTimer = null;
-        if (ticket != null && isAwaited()) {
+    private void overdrawAccount() {
+        if (isAwaited()) {
             CapacityAccount full = account();
             long bytes = request.neededBytes(full);
             long messages = request.neededMessages(full);
             leaveGate();
             full.overdraw(bytes, messages);
-            admission.retry(this, new CapacityAccount.Grant(full, bytes, messages));
+            admission.retry(request, new CapacityAccount.Grant(full, bytes, messages));
         }
     }
 
-    private void onTimeout() {
-        timeoutTimer = null;
-        if (ticket != null) {
-            admission.onBlockTimeout(this);
+    /** A call that would time out in the client passes early. Its producer then waits for credit instead. */
+    private void overdrawRate() {
+        if (isAwaited()) {
+            requireNonNull(request.permit()).overdraw();
+            admission.retry(request, null);
         }
     }
 
-    private void stopTimers() {
-        if (timeoutTimer != null) {
-            timeoutTimer.cancel();
-        }
-        if (backoffTimer != null) {
-            backoffTimer.cancel();
-        }
+    private boolean isAwaited() {
+        return waitQueue.size() == 1 || parkedBytes() <= MAX_AWAITED_BYTES;
     }
 
     // ---- diagnostics
@@ -358,16 +265,7 @@ public final class BlockedRequest implements CapacityRequest.Requester {
 
     @Override
     public String producer() {
-        if (request.producer() != null) {
-            return request.producer().description();
-        }
-        if (deferredIn() != null) {
-            return "deferred messages";
-        }
-        if (key instanceof Producer spooling) {
-            return spooling.description();
-        }
-        return admission.isInternal() ? "dead-lettering from " + key : String.valueOf(key);
+        return admission.describe(request, waitQueue.producer());
     }
 
     @Override
@@ -377,16 +275,11 @@ public final class BlockedRequest implements CapacityRequest.Requester {
 
     @Override
     public int parkedMessages() {
-        return represented().mapToInt(AdmissionRequest::reportedMessages).sum();
+        return waitQueue.representedBy(request).mapToInt(AdmissionRequest::publishes).sum();
     }
 
     @Override
     public long parkedBytes() {
-        return represented().mapToLong(AdmissionRequest::reportedBytes).sum();
-    }
-
-    /** Returns the requests on whose behalf this one waits. */
-    private Stream<AdmissionRequest> represented() {
-        return waitQueue.requests().stream().filter(each -> waitQueue.first(each) == this).map(BlockedRequest::request);
+        return waitQueue.representedBy(request).mapToLong(AdmissionRequest::sizeBytes).sum();
     }
 }

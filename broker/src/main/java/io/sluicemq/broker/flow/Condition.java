@@ -3,33 +3,40 @@ package io.sluicemq.broker.flow;
 import io.sluicemq.api.session.WaitReason;
 
 /**
- * The conditions that a message must meet before it is stored, in the order in which they are tested. The table that
- * opens docs/reference/flow-control.md has one row for each.
+ * The conditions that a message must meet before it is stored, in the order in which {@link AdmissionController} tests
+ * them. The table that opens docs/reference/flow-control.md has one row for each.
  */
 public enum Condition {
     /** The selectors of its queues have been evaluated. */
-    ROUTE(WaitReason.YIELDING),
+    ROUTE(WaitReason.YIELDING, false),
     /** No earlier message of its producer waits under one of its order keys. */
-    PREDECESSOR(WaitReason.PENDING_REQUESTS),
+    PREDECESSOR(WaitReason.PENDING_REQUESTS, true),
     /** No memory or disk alarm applies to its queues. */
-    ALARM(WaitReason.ALARM),
+    ALARM(WaitReason.ALARM, true),
     /** Its turn has come in every rate limit. */
-    RATE(WaitReason.RATE_LIMIT),
+    RATE(WaitReason.RATE_LIMIT, true),
     /** Capacity is reserved in all its accounts. */
-    CAPACITY(WaitReason.FULL_ADDRESS),
-    /** Every queue whose length limit rejects overflow has answered. */
-    LENGTH_PROMISE(WaitReason.PENDING_REQUESTS),
-    /** The journal accepts its record. */
-    JOURNAL(WaitReason.JOURNAL_CAPACITY);
+    CAPACITY(WaitReason.FULL_ADDRESS, true),
+    /** It is in memory: a spooled message has been read back. */
+    CONTENT(WaitReason.JOURNAL_READ, false),
+    /** Every queue whose length limit rejects overflow has answered, if its record depends on the answer. */
+    LENGTH_PROMISE(WaitReason.CONGESTION, false);
 
     private final WaitReason reason;
+    private final boolean blocksProducer;
 
-    Condition(WaitReason reason) {
+    Condition(WaitReason reason, boolean blocksProducer) {
         this.reason = reason;
+        this.blocksProducer = blocksProducer;
     }
 
     /** Returns the reason that a message records while it does not meet this condition. */
     public WaitReason reason() {
         return reason;
+    }
+
+    /** Returns false if the broker meets the condition by its own work, of which the producer is not notified. */
+    public boolean blocksProducer() {
+        return blocksProducer;
     }
 }

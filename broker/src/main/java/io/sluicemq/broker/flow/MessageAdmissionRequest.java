@@ -11,7 +11,9 @@ import io.sluicemq.broker.observe.metrics.LoopCounters;
 import io.sluicemq.broker.resource.capacity.CapacityAccount;
 import io.sluicemq.broker.resource.capacity.ExchangeUsageCharge;
 import io.sluicemq.broker.resource.container.PublisherCharges;
+import java.util.Arrays;
 import java.util.List;
+import java.util.Objects;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
@@ -20,9 +22,9 @@ import org.jspecify.annotations.Nullable;
 public abstract class MessageAdmissionRequest extends AdmissionRequest {
 
     private final LoopCounters counters;
-    private final Message message;
-    private final @Nullable MulticastAccounts exchange;
-
+    private final int sizeBytes;
+    private Message message;
+    private @Nullable MulticastAccounts exchange;
     private QueueProxy[] routed;
 
     /** @param exchange the accounts of the message's topics or exchanges, or null */
@@ -31,6 +33,7 @@ public abstract class MessageAdmissionRequest extends AdmissionRequest {
         super(targets, exchange == null ? exchanges(null) : exchange.all().toArray(CapacityAccount[]::new));
         this.counters = counters;
         this.message = message;
+        this.sizeBytes = message.sizeBytes();
         this.routed = targets;
         this.exchange = exchange;
     }
@@ -43,6 +46,35 @@ public abstract class MessageAdmissionRequest extends AdmissionRequest {
         return message;
     }
 
+    /** Exchanges the message for a probe with its address, or the probe for the message. */
+    protected final void replaceMessage(Message other) {
+        message = other;
+    }
+
+    /** Returns the message, or a placeholder of its size if {@link #message} is a probe. */
+    protected Message sizedMessage() {
+        return message;
+    }
+
+    /** Replaces the targets, and counts the message against no topic or exchange. */
+    protected final void redirect(QueueProxy[] targets) {
+        routed = targets;
+        exchange = null;
+        setTargets(targets, exchanges(null));
+    }
+
+    /** Saves memory by using the other request's arrays. Returns false if its targets or accounts differ. */
+    protected final boolean shareRouteWith(MessageAdmissionRequest other) {
+        if (!Arrays.equals(routed, other.targets()) || !Arrays.equals(routed, targets())
+                || !Objects.equals(exchange, other.exchange)) {
+            return false;
+        }
+        routed = other.targets();
+        exchange = other.exchange;
+        setTargets(routed, other.exchanges());
+        return true;
+    }
+
     @Override
     protected List<Message> routedMessages() {
         return List.of(message);
@@ -50,7 +82,7 @@ public abstract class MessageAdmissionRequest extends AdmissionRequest {
 
     @Override
     protected final void addMessagesTo(RatePermit rates) {
-        rates.add(routedMessages().getFirst(), targets(), message.sizeBytes());
+        rates.add(message, targets(), sizeBytes);
     }
 
     private @Nullable PublisherCharges publisherCharges() {
@@ -60,13 +92,13 @@ public abstract class MessageAdmissionRequest extends AdmissionRequest {
     @Override
     final boolean mayExceedVirtualHost(int target) {
         return publisherCharges() instanceof PublisherCharges charges
-                && charges.mayExceedLimit(routedMessages().getFirst().routingKey(), message, target > 0);
+                && charges.mayExceedLimit(message.routingKey(), sizedMessage(), target > 0);
     }
 
     @Override
     public final void refreshTargets(RoutingView host) {
         if (publisherCharges() != null) {
-            List<QueueProxy> added = host.lateSubscribers(routedMessages().getFirst(), routed);
+            List<QueueProxy> added = host.lateSubscribers(message, routed);
             routed = Stream.concat(Stream.of(routed), added.stream()).toArray(QueueProxy[]::new);
             addTargets(added);
         }
@@ -88,7 +120,7 @@ public abstract class MessageAdmissionRequest extends AdmissionRequest {
 
     @Override
     protected final long bytes(int target) {
-        return message.sizeBytes();
+        return sizeBytes;
     }
 
     @Override
@@ -98,7 +130,7 @@ public abstract class MessageAdmissionRequest extends AdmissionRequest {
 
     @Override
     final long bytesFor(QueueProxy target) {
-        return message.sizeBytes();
+        return sizeBytes;
     }
 
     @Override
@@ -110,7 +142,7 @@ public abstract class MessageAdmissionRequest extends AdmissionRequest {
     protected final long exchangeBytes(CapacityAccount account) {
         return exchange == null
                 ? 0
-                : ExchangeUsageCharge.bytes(message.sizeBytes(), exchange.queuesIn(account, targets()));
+                : ExchangeUsageCharge.bytes(sizeBytes, exchange.queuesIn(account, targets()));
     }
 
     @Override
@@ -120,7 +152,7 @@ public abstract class MessageAdmissionRequest extends AdmissionRequest {
 
     @Override
     public long sizeBytes() {
-        return message.sizeBytes();
+        return sizeBytes;
     }
 
     @Override

@@ -30,8 +30,8 @@ public final class PublishDeferrer {
         @Nullable
         List<Message> messagesBlockedBy(CapacityAccount full);
 
-        /** Submits the withdrawn request again, passing its messages through {@link PublishDeferrer#divert}. */
-        void resubmit();
+        /** Submits the request again, passing its messages through {@link PublishDeferrer#divert}. */
+        void defer();
     }
 
     private final long delayNanos;
@@ -55,7 +55,7 @@ public final class PublishDeferrer {
         this.declare = declare;
     }
 
-    long delayNanos() {
+    public long delayNanos() {
         return delayNanos;
     }
 
@@ -81,8 +81,8 @@ public final class PublishDeferrer {
                 .filter(Objects::nonNull);
     }
 
-    void onBlockedTooLong(BlockedRequest blocked) {
-        List<Message> messages = ((Deferrable) blocked.request()).messagesBlockedBy(blocked.account());
+    void onBlockedTooLong(AdmissionRequest blocked, CapacityAccount full) {
+        List<Message> messages = ((Deferrable) blocked).messagesBlockedBy(full);
         if (messages == null) {
             admission.reject(blocked, delayNanos);
         } else {
@@ -90,7 +90,7 @@ public final class PublishDeferrer {
         }
     }
 
-    void defer(BlockedRequest blocked, List<Message> messages) {
+    void defer(AdmissionRequest blocked, List<Message> messages) {
         Set<String> names = messages.stream().map(DeferralQueue::nameFor).collect(Collectors.toSet());
         Completion ready = Completion.of(admission.loop(), _ -> resubmit(blocked, names));
         for (String name : names) {
@@ -100,8 +100,8 @@ public final class PublishDeferrer {
         ready.seal();
     }
 
-    private void resubmit(BlockedRequest blocked, Set<String> names) {
-        if (!admission.blockedRequests(blocked.key()).contains(blocked)) {
+    private void resubmit(AdmissionRequest blocked, Set<String> names) {
+        if (!blocked.isWaiting()) {
             return;
         }
         if (names.stream().map(queues).anyMatch(Objects::isNull)) {
@@ -110,7 +110,7 @@ public final class PublishDeferrer {
         }
         used = true;
         declared = names;
-        admission.withdraw(blocked.key()).forEach(request -> ((Deferrable) request).resubmit());
+        ((Deferrable) blocked).defer();
         declared = Set.of();
     }
 }

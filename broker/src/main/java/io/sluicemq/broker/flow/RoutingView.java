@@ -2,6 +2,8 @@ package io.sluicemq.broker.flow;
 
 import io.sluicemq.api.message.Message;
 import io.sluicemq.base.Loop;
+import io.sluicemq.base.resource.Resource;
+import io.sluicemq.base.resource.Share;
 import io.sluicemq.broker.eventloop.PublishObserver;
 import io.sluicemq.broker.eventloop.QueueProxy;
 import io.sluicemq.broker.resource.capacity.CapacityAccount;
@@ -9,6 +11,7 @@ import io.sluicemq.broker.routing.MessageRouter;
 import io.sluicemq.broker.routing.RoutingRules;
 import io.sluicemq.broker.routing.RoutingTable;
 import io.sluicemq.broker.settings.AddressSettings;
+import io.sluicemq.broker.settings.config.BrokerConfig;
 import java.util.List;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;
@@ -23,6 +26,15 @@ public interface RoutingView {
     RoutingRules rules();
 
     AddressSettings settings();
+
+    BrokerConfig config();
+
+    /** Returns the account of the whole virtual host, or null if that has no limit. */
+    @Nullable
+    CapacityAccount account();
+
+    Share share(Resource resource);
+
     /** Returns the observer of a loop, which only that loop may use. */
     PublishObserver observer(Loop here);
 

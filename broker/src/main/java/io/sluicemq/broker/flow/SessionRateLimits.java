@@ -8,6 +8,8 @@ import io.sluicemq.api.producer.BlockedReason;
 import io.sluicemq.api.producer.UncooperativeProducerAction;
 import io.sluicemq.api.session.Broker.SessionSpec;
 import io.sluicemq.api.session.SessionListener;
+import io.sluicemq.api.session.Wait;
+import io.sluicemq.api.session.WaitReason;
 import io.sluicemq.api.topology.AddressOperations;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
@@ -20,7 +22,9 @@ import io.sluicemq.broker.resource.capacity.PublishRateLimit;
 import io.sluicemq.broker.routing.MessageRouter;
 import java.util.LinkedHashMap;
 import java.util.LinkedHashSet;
+import java.util.Map;
 import java.util.Set;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /** Finds the rate limits that apply to a session's messages: those of their addresses, its user and its virtual host. */
@@ -32,7 +36,7 @@ public final class SessionRateLimits {
     private final PublishRateLimit ofUser;
     private final PublishRateLimit ofHost;
     private final SessionListener listener;
-    private final Set<RatePermit> waiting = new LinkedHashSet<>(0);
+    private final Map<RatePermit, Wait> waiting = new LinkedHashMap<>(0);
 
     private final AddressRateLimits addresses;
 
@@ -52,10 +56,9 @@ public final class SessionRateLimits {
         return listener.requestsTimeOut();
     }
 
-    /** Returns a limit for which a permit waits, or null. */
-    @Nullable
-    BlockedReason blockingLimit() {
-        return waiting.isEmpty() ? null : waiting.iterator().next().reason();
+    /** Returns the waits of its permits. */
+    Stream<Wait> waits() {
+        return waiting.values().stream();
     }
 
     boolean isAnySet() {
@@ -209,8 +212,10 @@ public final class SessionRateLimits {
         }
 
         private void setReason(@Nullable BlockedReason next) {
+            if (next != null && !next.equals(reason)) {
+                waiting.put(this, new Wait(WaitReason.RATE_LIMIT, next.description(), loop.nanoTime()));
+            }
             if (reason == null && next != null) {
-                waiting.add(this);
                 counters.increment(Counter.RATE_LIMIT_WAITS);
                 counters.increment(Counter.RATE_LIMITED_PRODUCERS);
             } else if (reason != null && next == null) {

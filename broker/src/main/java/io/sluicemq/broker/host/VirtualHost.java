@@ -256,6 +256,7 @@ public final class VirtualHost implements RoutingView {
     }
 
     /** Returns this virtual host's share of a part of the heap. May be called from any thread. */
+    @Override
     public Share share(Resource resource) {
         return home.memory().budget().of(resource).share(holder);
     }
@@ -388,6 +389,7 @@ public final class VirtualHost implements RoutingView {
     // ---- accounts
 
     /** The parent of all queue accounts, or null if the host is unlimited. */
+    @Override
     public @Nullable CapacityAccount account() {
         return account.get();
     }
@@ -689,6 +691,7 @@ public final class VirtualHost implements RoutingView {
         return queueIds.sum();
     }
 
+    @Override
     public BrokerConfig config() {
         return config;
     }

@@ -27,6 +27,7 @@ import io.sluicemq.api.topology.TemporaryNames;
 import io.sluicemq.api.topology.TopologyOperations;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
+import io.sluicemq.base.WorkScheduler;
 import io.sluicemq.base.resource.Resource;
 import io.sluicemq.base.resource.Share;
 import io.sluicemq.broker.eventloop.LoopStorage;
@@ -41,6 +42,9 @@ import io.sluicemq.broker.flow.RouteProbe;
 import io.sluicemq.broker.flow.SessionRateLimits;
 import io.sluicemq.broker.flow.credit.CreditReservation;
 import io.sluicemq.broker.flow.permit.ConnectionPermit;
+import io.sluicemq.broker.flow.publish.PublishBarrier;
+import io.sluicemq.broker.flow.publish.PublishHandler;
+import io.sluicemq.broker.flow.publish.SessionAlarmState;
 import io.sluicemq.broker.host.VirtualHost;
 import io.sluicemq.broker.observe.metrics.LoopMetrics;
 import io.sluicemq.broker.resource.disk.ConnectionDiskState;
@@ -64,7 +68,8 @@ import org.jspecify.annotations.Nullable;
 /** Routes a session's messages and applies flow control to its producers and transactions. */
 @LoopOwned
 public final class SessionProducers
-        implements ProducerOperations, CreditReservation.Owner, LocalTransaction.Owner, InputBudget.Client,
+        implements ProducerOperations, CreditReservation.Owner, LocalTransaction.Owner, PublishHandler.Owner,
+        InputBudget.Client,
         ConnectionPermit.Session {
 
     private static final int CONGESTED_READ_BYTES = 4096;
@@ -79,7 +84,8 @@ public final class SessionProducers
     private final SessionBudget budget;
     private final Authorizer authorizer;
     private final RouteCache routeCache;
-    private final PendingRoutes pendingRoutes;
+    private final WorkScheduler matching;
+    private final SessionTransactions transactions;
     private final AdmissionController admission;
     private final PublishHandler publisher;
     private final SessionAlarmState alarm;
@@ -88,7 +94,6 @@ public final class SessionProducers
     private final InputBudget.Account input;
     private final Set<CreditReservation> credits = new LinkedHashSet<>(0);
     private @Nullable ManagementRequests requests;
-    private @Nullable PublishBarrier barrier;
     private final PublishObserver observer;
     private @Nullable String sender;
     private boolean countsUnrouted = true;
@@ -108,24 +113,26 @@ public final class SessionProducers
         this.budget = budget;
         this.authorizer = authorizer;
         this.routeCache = new RouteCache(registry.router(), budget);
-        this.pendingRoutes = new PendingRoutes(tasks, memory, budget);
+        this.matching = tasks.matching();
         this.listener = spec.listener();
         this.permit = new ConnectionPermit(storage.loop(), this, listener, registry.parkingLines());
         this.input = memory.input().open(host.holder().user(spec.user().id()), this);
         this.admission = new AdmissionController(
                 host, storage.loop(), metrics.counters(), memory, metrics.blockedNanos(), session,
                 false);
-        admission.chargeTo(input);
-        admission.limitRatesWith(new SessionRateLimits(storage.loop(), metrics.counters(), host, host.addressRates(),
+        admission.attach(input, new SessionRateLimits(storage.loop(), metrics.counters(), host, host.addressRates(),
                 host.publishRate(), spec));
         this.disk = new ConnectionDiskState(storage.disk(), host.diskAllowance(), session.holder(),
                 () -> blockedJournalBytes() + transactions().journalBytes());
-        this.alarm = new SessionAlarmState(tasks, storage, memory, spec, session, this);
+        this.transactions =
+                new SessionTransactions(tasks, memory, session.holder(), disk, () -> alarm().refreshLater());
+        this.alarm = new SessionAlarmState(storage, memory, spec, session, this, transactions);
         this.publisher = new PublishHandler(this, storage, memory, metrics.counters(), registry.spoolReader());
         storage.disk().add(disk);
     }
 
-    ConnectionDiskState disk() {
+    @Override
+    public ConnectionDiskState disk() {
         return disk;
     }
 
@@ -170,7 +177,7 @@ public final class SessionProducers
 
     @Override
     public SessionTransactions transactions() {
-        return alarm.transactions();
+        return transactions;
     }
 
     @Override
@@ -183,27 +190,31 @@ public final class SessionProducers
         return SessionWaits.holder(session, reason);
     }
 
-    SessionAlarmState alarm() {
+    @Override
+    public SessionAlarmState alarm() {
         return alarm;
     }
 
     public void setBarrier(PublishBarrier barrier) {
-        this.barrier = barrier;
+        publisher.setBarrier(barrier);
     }
 
     /** Call when the barrier may let a publish proceed. */
     public void retryBlockedPublishes() {
-        admission.onAlarmChanged();
+        admission.retryBlocked();
     }
 
-    /** Returns the reason for which a publish must wait for a message of an earlier connection, or null. */
-    @Nullable
-    BlockedReason blockingPredecessor(Message message, RoutingResult route) {
-        return barrier == null || route.size() == 0 ? null : barrier.block(message);
+    @Override
+    public void yieldInput(boolean yielding) {
+        if (yielding) {
+            budget.beginYield();
+        } else {
+            budget.endYield();
+        }
     }
 
     void refreshAlarm() {
-        admission.onAlarmChanged();
+        admission.retryBlocked();
         alarm.refresh();
         publisher.spool().onAlarmChanged();
     }
@@ -220,12 +231,12 @@ public final class SessionProducers
 
     @Override
     public long transactionBytes() {
-        return alarm.transactions().memoryBytes();
+        return transactions.memoryBytes();
     }
 
     @Override
     public boolean transactionsExceedShare() {
-        return alarm.transactions().exceedsMemoryShare()
+        return transactions.exceedsMemoryShare()
                 || (memory.alarms().blocksAllProducers() && transactionBytes() > fairShareBytes());
     }
 
@@ -310,7 +321,7 @@ public final class SessionProducers
             reportRoute(message, result);
             return result;
         }
-        publisher.publish(onRouted(message, route, completion, producer));
+        publishOn(route, message, completion, producer);
         return result;
     }
 
@@ -322,17 +333,18 @@ public final class SessionProducers
         }
         pending.whenKnown(known -> {
             if (known instanceof RoutingResult route) {
-                RoutedPublish publish = onRouted(message, route, completion, producer);
-                publisher.publish(publish);
-                publish.endStep(storage.loop());
+                publishOn(route, message, completion, producer);
+                if (completion != null) {
+                    completion.succeed(storage.loop());
+                }
             } else {
-                publisher.onDropped(completion);
+                publisher.onDropped(message.historyId(), completion);
             }
         });
     }
 
-    private RoutedPublish onRouted(
-            Message message, RoutingResult route, @Nullable Completion completion, @Nullable Producer producer) {
+    private void publishOn(
+            RoutingResult route, Message message, @Nullable Completion completion, @Nullable Producer producer) {
         metrics.counters().increment(Counter.PUBLISHED);
         if (completion != null) {
             completion.trackWith(metrics.confirmMetrics());
@@ -344,7 +356,7 @@ public final class SessionProducers
             message.retainedBy(session.principal().id());
         }
         reportRoute(message, route);
-        return new RoutedPublish(message, route, MulticastAccounts.of(host, message), completion, producer);
+        publisher.publish(message, route, MulticastAccounts.of(host, message), completion, producer);
     }
 
     @Override
@@ -450,7 +462,7 @@ public final class SessionProducers
             return completeRoute(message,
                     route.isSelective() ? route.forMessage(properties, session.clientId()) : route);
         }
-        return pendingRoutes.add(message, List.of(new SlicedEvaluation(properties, route.selectors())),
+        return publisher.awaitRoute(message, List.of(new SlicedEvaluation(properties, route.selectors())), matching,
                 () -> completeRoute(message, route.forMessage(properties, session.clientId())
                         .plus(host.lateSubscribers(message, route.targets()))));
     }
@@ -458,7 +470,7 @@ public final class SessionProducers
     /** Charges the selectors of a message, or returns false. An operator's request needs the result at once. */
     private boolean tryEvaluateNow(long cost) {
         boolean mayWait = !isAdmin() || session.isDetached();
-        if (!pendingRoutes.isEmpty() || (cost > SlicedEvaluation.MAX_IMMEDIATE_COST && mayWait)) {
+        if (publisher.hasPendingRoutes() || (cost > SlicedEvaluation.MAX_IMMEDIATE_COST && mayWait)) {
             return false;
         }
         budget.chargeWork(cost);
@@ -509,7 +521,7 @@ public final class SessionProducers
         }
         List<SlicedEvaluation> evaluations = new ArrayList<>();
         routes.forEach((properties, route) -> evaluations.add(new SlicedEvaluation(properties, route.selectors())));
-        return pendingRoutes.add(copies.getFirst(), evaluations, () -> union(copies.getFirst(), routes));
+        return publisher.awaitRoute(copies.getFirst(), evaluations, matching, () -> union(copies.getFirst(), routes));
     }
 
     private RoutingResult union(Message message, Map<MessageProperties, RoutingResult> routesOfCopies) {
@@ -591,7 +603,7 @@ public final class SessionProducers
     }
 
     public boolean hasPendingRoutes() {
-        return !pendingRoutes.isEmpty();
+        return publisher.hasPendingRoutes();
     }
 
     long blockedJournalBytes() {
@@ -629,7 +641,7 @@ public final class SessionProducers
     public void spill() {
         listener.spillInput();
         publisher.spool().write();
-        alarm.transactions().pageOutAll();
+        transactions.pageOutAll();
     }
 
     @Override
@@ -639,7 +651,7 @@ public final class SessionProducers
 
     @Override
     public boolean awaitsConsumers() {
-        return !admission.isIdle();
+        return admission.hasBlockedProducers();
     }
 
     @Override
@@ -687,21 +699,15 @@ public final class SessionProducers
         producer.onRouted(route.size());
         alarm.onPublish(route, message.durable());
         reportRoute(message, route);
-        RoutedPublish publish = new RoutedPublish(message, route, multicast, completion, producer);
-        if (onCredit) {
-            publisher.publishInMemory(publish);
-        } else {
-            publisher.admit(publish);
-        }
+        publisher.publishFromLink(message, route, multicast, completion, producer, onCredit);
     }
 
     @Override
     public void abortBlockedPublishes() {
         storage.loop().assertCurrent();
         permit.close();
-        pendingRoutes.cancelAll();
         List.copyOf(credits).forEach(CreditReservation::close);
-        int dropped = publisher.spool().close() + admission.close();
+        int dropped = admission.close();
         if (dropped > 0) {
             registry.logDropped(session, dropped);
         }
@@ -711,9 +717,7 @@ public final class SessionProducers
     void close() {
         addBufferedBytes(-alarm.bufferedBytes());
         abortBlockedPublishes();
-        if (barrier != null) {
-            barrier.close();
-        }
+        publisher.close();
         input.close();
         storage.disk().remove(disk);
         if (requests != null) {

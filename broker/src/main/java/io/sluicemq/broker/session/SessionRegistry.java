@@ -21,6 +21,7 @@ import io.sluicemq.broker.eventloop.CrossLoopCallback;
 import io.sluicemq.broker.eventloop.LoopContext;
 import io.sluicemq.broker.eventloop.QueueProxy;
 import io.sluicemq.broker.flow.credit.CreditRegistry;
+import io.sluicemq.broker.flow.publish.SpoolReader;
 import io.sluicemq.broker.host.VirtualHost;
 import io.sluicemq.broker.resource.memory.LargestHolders;
 import io.sluicemq.broker.routing.MessageRouter;

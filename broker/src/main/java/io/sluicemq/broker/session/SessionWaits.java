@@ -1,6 +1,6 @@
 package io.sluicemq.broker.session;
 
-import io.sluicemq.api.producer.BlockedReason;
+import io.sluicemq.api.session.Wait;
 import io.sluicemq.api.session.WaitReason;
 import io.sluicemq.base.resource.Resource;
 import io.sluicemq.broker.eventloop.LoopStorage;
@@ -8,7 +8,6 @@ import io.sluicemq.broker.eventloop.LoopTasks;
 import io.sluicemq.broker.eventloop.RoutingResult;
 import io.sluicemq.broker.journal.BrokerJournal;
 import io.sluicemq.broker.queue.Queue;
-import io.sluicemq.broker.resource.capacity.CapacityAccount;
 import io.sluicemq.broker.resource.memory.ResourceAlarmMonitor;
 import java.util.EnumMap;
 import java.util.List;
@@ -30,16 +29,11 @@ final class SessionWaits {
         LoopStorage storage = session.context().storage();
         Map<WaitReason, String> waits = new EnumMap<>(WaitReason.class);
         waits.putAll(reported);
-        if (session.producers().admission().blockingRateLimit() instanceof BlockedReason limit) {
-            waits.put(WaitReason.RATE_LIMIT, limit.description());
-            waits.remove(WaitReason.FULL_ADDRESS);
+        List<Wait> recorded = session.producers().admission().waits();
+        if (!recorded.isEmpty() || waits.containsKey(WaitReason.ALARM)) {
+            waits.remove(WaitReason.FULL_ADDRESS); // a protocol handles every blocked publish alike
         }
-        // A protocol does not know why a commit waits, and handles a full address and an alarm alike.
-        if (session.producers().admission().blockingAccount() instanceof CapacityAccount full) {
-            waits.putIfAbsent(WaitReason.FULL_ADDRESS, full.blockedReason().description());
-        } else if (waits.containsKey(WaitReason.ALARM)) {
-            waits.remove(WaitReason.FULL_ADDRESS);
-        }
+        recorded.reversed().forEach(wait -> waits.put(wait.reason(), wait.holder()));
         RoutingResult route = session.producers().alarm().route();
         if ((storage.journalBackpressure().hasWaitingWrites() || session.producers().awaitsJournal())
                 && (waits.remove(WaitReason.CONGESTION) != null
@@ -75,7 +69,7 @@ final class SessionWaits {
                     + session.host().share(Resource.CONVERSION_MEMORY).used() + " bytes of memory";
             case YIELDING ->
                 "the clients of event loop " + storage.loop().index() + ", mostly " + tasks.time().largestHolder();
-            case JOURNAL_CAPACITY, JOURNAL_SYNC, ALARM ->
+            case JOURNAL_CAPACITY, JOURNAL_SYNC, JOURNAL_READ, ALARM ->
                 Objects.requireNonNullElse(alarms.reason(), "the disk of the journal");
             case REPLICATION -> "the cluster's followers or the leader's disk";
             case THROTTLED, FULL_ADDRESS -> "the consumers of " + latestQueues(session);

@@ -186,7 +186,7 @@ final class CommitRequest extends NetAdmissionRequest implements PublishDeferrer
             passedAlarms = true;
             buffer.seal();
         } else {
-            buffer.unseal(error -> transaction.session().admission().reject(transaction, this, error));
+            buffer.unseal(error -> transaction.session().admission().reject(this, error));
         }
         return alarm;
     }
@@ -260,7 +260,11 @@ final class CommitRequest extends NetAdmissionRequest implements PublishDeferrer
     }
 
     @Override
-    public void resubmit() {
+    public void defer() {
+        transaction.session().admission().withdraw(transaction).forEach(each -> ((CommitRequest) each).resubmit());
+    }
+
+    private void resubmit() {
         submit(transaction, buffer, acks, callback, sinceNanos());
     }
 

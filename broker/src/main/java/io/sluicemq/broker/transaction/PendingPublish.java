@@ -16,6 +16,7 @@ import io.sluicemq.broker.eventloop.RecordReference;
 import io.sluicemq.broker.eventloop.RoutingResult;
 import io.sluicemq.broker.flow.AdmissionController;
 import io.sluicemq.broker.flow.MulticastAccounts;
+import io.sluicemq.broker.flow.PublishDeferrer;
 import io.sluicemq.broker.flow.RouteProbe;
 import io.sluicemq.broker.flow.RoutingView;
 import io.sluicemq.broker.journal.BrokerJournal;
@@ -192,7 +193,8 @@ final class PendingPublish implements CommittedMessage {
 
     /** Follows the deferred messages of its address, and returns whether there are any. */
     boolean divert(AdmissionController admission) {
-        if (!hasRecord() && admission.divert(residentMessage(), route, exchange) instanceof RoutingResult other) {
+        if (!hasRecord() && admission.deferrer() instanceof PublishDeferrer deferrer && deferrer.divert(
+                residentMessage(), residentMessage().sizeBytes(), route, exchange) instanceof RoutingResult other) {
             route = other;
             deferred = true;
             exchange = null;

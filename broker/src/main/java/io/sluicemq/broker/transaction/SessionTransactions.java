@@ -5,6 +5,7 @@ import io.sluicemq.base.resource.Holder;
 import io.sluicemq.base.resource.Resource;
 import io.sluicemq.broker.eventloop.LoopTasks;
 import io.sluicemq.broker.eventloop.SlicedTask;
+import io.sluicemq.broker.flow.publish.SessionAlarmState;
 import io.sluicemq.broker.resource.disk.ConnectionDiskState;
 import io.sluicemq.broker.resource.memory.LoopMemoryTracker;
 import java.util.LinkedHashSet;
@@ -14,7 +15,7 @@ import org.jspecify.annotations.Nullable;
 
 /** The memory and journal space that one session's uncommitted messages hold. Owned by the session's loop. */
 @LoopOwned
-public final class SessionTransactions {
+public final class SessionTransactions implements SessionAlarmState.Transactions {
 
     private final ConnectionDiskState disk;
     private final LoopTasks tasks;
@@ -68,6 +69,7 @@ public final class SessionTransactions {
     }
 
     /** Returns the number of transactions that contain messages. */
+    @Override
     public int count() {
         return buffers.size();
     }
@@ -82,12 +84,14 @@ public final class SessionTransactions {
     }
 
     /** Returns whether a memory alarm is active and these transactions are among its largest holders. */
+    @Override
     public boolean exceedsMemoryShare() {
         return memory.alarms().hasMemoryAlarm() && memoryBytes > 0
                 && memoryBytes - largeMemoryBytes > memory.holders().transactionShareBytes(holder);
     }
 
     /** Pages out the transactions that grew while more memory was available. */
+    @Override
     public void pageOut() {
         List.copyOf(buffers).forEach(TransactionBuffer::pageOutExcess);
     }
@@ -98,6 +102,7 @@ public final class SessionTransactions {
     }
 
     /** Rolls back the transactions that hold the resource of an active alarm. Their commits fail. */
+    @Override
     public void abortHolders() {
         long significantBytes = memory.budget().limits().significantTransactionBytes();
         boolean holdsMemory = exceedsMemoryShare()

@@ -33,8 +33,11 @@ class PublishPathRulesTest {
     /** A link and an operator name a queue, and check the permission for it themselves. */
     @Test
     void shouldStartEveryPublishWithAnAuthorizedRoute() {
-        assertThat(usersOf(BROKER + "session.RoutedPublish", "<init>"))
-                .containsOnly("SessionProducers.onRouted", "SessionProducers.publishRouted", "Request.store");
+        String handler = BROKER + "flow.publish.PublishHandler";
+        assertThat(usersOf(handler, "publish")).containsOnly("SessionProducers.publishOn");
+        assertThat(usersOf(handler, "publishFromLink")).containsOnly("SessionProducers.publishRouted");
+        assertThat(usersOf(BROKER + "flow.publish.PublishWriter", "store"))
+                .containsOnly("PublishHandler.admit", "PublishRequest.onAdmitted");
         ArchitectureRules
                 .onlyFrom(BROKER + "session.SessionProducers", "publishRouted",
                         BROKER + "feature.link.SequenceReceiver")
@@ -46,11 +49,11 @@ class PublishPathRulesTest {
     @Test
     void shouldEnqueueOnlyWhatAdmissionControlHasAdmitted() {
         assertThat(usersOf(BROKER + "eventloop.QueueProxy", "enqueue"))
-                .containsOnly("PublishHandler.enqueue", "DeadLetterRequest.enqueue", "EventRequest.onAdmitted");
+                .containsOnly("PublishWriter.enqueue", "DeadLetterRequest.enqueue", "EventRequest.onAdmitted");
         assertThat(usersOf(BROKER + "eventloop.QueueProxy", "enqueuePromised"))
                 .containsOnly("DeadLetterRequest.enqueue");
         assertThat(usersOf(BROKER + "resource.capacity.CapacityAccount", "reserve"))
-                .containsOnly("AdmissionRequest.reserve", "PublishHandler.tryAtOnce");
+                .containsOnly("AdmissionRequest.reserve", "PublishHandler.tryReserveInOneQueue");
     }
 
     @Test

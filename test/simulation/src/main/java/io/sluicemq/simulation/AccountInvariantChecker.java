@@ -5,6 +5,8 @@ import io.sluicemq.api.message.Message;
 import io.sluicemq.base.BoundedUsage;
 import io.sluicemq.broker.engine.EngineInspector;
 import io.sluicemq.broker.engine.EngineInspector.BlockedRequestView;
+import io.sluicemq.broker.flow.AdmissionRequest;
+import io.sluicemq.broker.flow.BlockedRequest;
 import io.sluicemq.broker.observe.metrics.BrokerCounters;
 import io.sluicemq.broker.queue.Queue;
 import io.sluicemq.broker.queue.QueueStatistics;
@@ -202,7 +204,7 @@ final class AccountInvariantChecker {
      * loops.
      */
     private void checkOrder() {
-        Map<CapacityRequest.Requester, CapacityAccount> gates = gatesByHolder();
+        Map<AdmissionRequest, CapacityAccount> gates = gatesByHolder();
         long atGates = 0;
         long messages = 0;
         long bytes = 0;
@@ -235,11 +237,11 @@ final class AccountInvariantChecker {
                 counters.parkedMessages(), counters.get(Counter.PARKED_BYTES));
     }
 
-    private Map<CapacityRequest.Requester, CapacityAccount> gatesByHolder() {
-        Map<CapacityRequest.Requester, CapacityAccount> gates = new IdentityHashMap<>();
+    private Map<AdmissionRequest, CapacityAccount> gatesByHolder() {
+        Map<AdmissionRequest, CapacityAccount> gates = new IdentityHashMap<>();
         for (CapacityAccount account : accounts().keySet()) {
             for (CapacityRequest ticket : tickets(account)) {
-                CapacityAccount other = gates.put(ticket.requester(), account);
+                CapacityAccount other = gates.put(((BlockedRequest) ticket.requester()).request(), account);
                 InvariantViolationError.unless(other == null, "%s of %s waits at the gates of %s and %s",
                         ticket.requester().producer(),
                         ticket.requester().connection(), account, other);

@@ -19,7 +19,7 @@ import io.sluicemq.api.session.Broker.SessionSpec;
 import io.sluicemq.api.session.BrokerSession;
 import io.sluicemq.api.session.SessionListener;
 import io.sluicemq.base.resource.Resource;
-import io.sluicemq.broker.resource.capacity.CapacityRequest;
+import io.sluicemq.broker.flow.AdmissionRequest;
 import io.sluicemq.broker.session.SessionProducers;
 import io.sluicemq.testkit.ManualLoop;
 import java.util.ArrayList;
@@ -289,7 +289,7 @@ final class SimulatedClient implements SessionListener {
         Message message = message(target, sent);
         sent.bytes = message.sizeBytes();
         Producer producer = channels.producer(channel);
-        CapacityRequest.Requester before = channels.latest(channel);
+        AdmissionRequest before = channels.latest(channel);
         if (link != null) {
             link.sends();
         }
@@ -410,7 +410,7 @@ final class SimulatedClient implements SessionListener {
         tx.state = TransactionModel.State.COMMITTING;
         committing.addAll(accepted);
         PendingCommand command = channels.command("the commit of " + tx + " by " + name, tx);
-        CapacityRequest.Requester before = channels.latestCommit();
+        AdmissionRequest before = channels.latestCommit();
         transaction.commit(new Callback<>() {
             @Override
             public void onSuccess(Void result) {

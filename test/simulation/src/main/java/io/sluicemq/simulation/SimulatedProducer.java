@@ -3,7 +3,7 @@ package io.sluicemq.simulation;
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.producer.Producer;
 import io.sluicemq.broker.engine.EngineInspector.BlockedRequestView;
-import io.sluicemq.broker.resource.capacity.CapacityRequest;
+import io.sluicemq.broker.flow.AdmissionRequest;
 import io.sluicemq.testkit.ManualLoop;
 import java.util.HashMap;
 import java.util.IdentityHashMap;
@@ -19,7 +19,7 @@ final class SimulatedProducer extends Producer {
     private final SimulationStatistics statistics;
     private final boolean mayBeRefused;
     /** Parked publishes without a confirm yet, in order. */
-    private final Map<PublishedMessageModel, CapacityRequest.Requester> parked = new LinkedHashMap<>();
+    private final Map<PublishedMessageModel, AdmissionRequest> parked = new LinkedHashMap<>();
     private boolean throttled;
     private int seenParked;
 
@@ -35,11 +35,11 @@ final class SimulatedProducer extends Producer {
     }
 
     /** Records a parked publish and its blocked request. */
-    void waits(PublishedMessageModel sent, CapacityRequest.Requester holder) {
+    void waits(PublishedMessageModel sent, AdmissionRequest holder) {
         parked.put(sent, holder);
     }
 
-    boolean isKnown(CapacityRequest.Requester holder) {
+    boolean isKnown(AdmissionRequest holder) {
         return parked.containsValue(holder);
     }
 
@@ -54,7 +54,7 @@ final class SimulatedProducer extends Producer {
 
     /** Matches parked publishes with the broker's at quiescence. Only those that requested no confirm may be absent. */
     Map<PublishedMessageModel, BlockedRequestView> found(List<BlockedRequestView> waiting) {
-        Map<CapacityRequest.Requester, BlockedRequestView> left = new IdentityHashMap<>();
+        Map<AdmissionRequest, BlockedRequestView> left = new IdentityHashMap<>();
         waiting.forEach(each -> left.put(each.holder(), each));
         Map<PublishedMessageModel, BlockedRequestView> found = new HashMap<>();
         parked.forEach((sent, holder) -> {

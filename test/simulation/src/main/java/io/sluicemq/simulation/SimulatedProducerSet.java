@@ -2,7 +2,7 @@ package io.sluicemq.simulation;
 
 import io.sluicemq.api.producer.Producer;
 import io.sluicemq.broker.engine.EngineInspector.BlockedRequestView;
-import io.sluicemq.broker.resource.capacity.CapacityRequest;
+import io.sluicemq.broker.flow.AdmissionRequest;
 import io.sluicemq.testkit.ManualLoop;
 import java.util.ArrayList;
 import java.util.HashSet;
@@ -28,7 +28,7 @@ final class SimulatedProducerSet {
     private final List<SimulatedProducer> named = new ArrayList<>();
     /** Stands for publishes that come from no producer. */
     private final SimulatedProducer nameless;
-    private final Map<TransactionModel, CapacityRequest.Requester> parkedCommits = new LinkedHashMap<>();
+    private final Map<TransactionModel, AdmissionRequest> parkedCommits = new LinkedHashMap<>();
     private final Set<TransactionModel> openCommits = new LinkedHashSet<>();
     private final Set<PendingCommand> open = new HashSet<>();
 
@@ -77,22 +77,22 @@ final class SimulatedProducerSet {
     }
 
     /** The producer's most recent blocked request, or null. */
-    CapacityRequest.Requester latest(SimulatedProducer channel) {
+    AdmissionRequest latest(SimulatedProducer channel) {
         return latest(channel.description());
     }
 
-    CapacityRequest.Requester latestCommit() {
+    AdmissionRequest latestCommit() {
         return latest(TRANSACTION);
     }
 
-    private CapacityRequest.Requester latest(String producer) {
+    private AdmissionRequest latest(String producer) {
         List<BlockedRequestView> waiting = simulation.checker().waiting(client, producer);
         return waiting.isEmpty() ? null : waiting.getLast().holder();
     }
 
     /** Call after a publish; {@code before} is the latest blocked request before it. */
-    void published(SimulatedProducer channel, PublishedMessageModel sent, CapacityRequest.Requester before) {
-        CapacityRequest.Requester latest = latest(channel);
+    void published(SimulatedProducer channel, PublishedMessageModel sent, AdmissionRequest before) {
+        AdmissionRequest latest = latest(channel);
         if (latest == null || latest == before || channel.isKnown(latest)) {
             return;
         }
@@ -103,8 +103,8 @@ final class SimulatedProducerSet {
     }
 
     /** Call after a commit; {@code before} is the latest blocked commit before it. */
-    void committed(TransactionModel tx, CapacityRequest.Requester before) {
-        CapacityRequest.Requester latest = latestCommit();
+    void committed(TransactionModel tx, AdmissionRequest before) {
+        AdmissionRequest latest = latestCommit();
         if (latest != null && latest != before && !parkedCommits.containsValue(latest)) {
             parkedCommits.put(tx, latest);
             simulation.statistics.waits();

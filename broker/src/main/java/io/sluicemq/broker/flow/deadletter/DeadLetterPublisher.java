@@ -20,7 +20,7 @@ import io.sluicemq.broker.eventloop.QueueProxy;
 import io.sluicemq.broker.eventloop.RecordReference;
 import io.sluicemq.broker.eventloop.RoutingResult;
 import io.sluicemq.broker.flow.AdmissionController;
-import io.sluicemq.broker.flow.BlockedRequest;
+import io.sluicemq.broker.flow.AdmissionRequest;
 import io.sluicemq.broker.flow.MessageAdmissionRequest;
 import io.sluicemq.broker.flow.MulticastAccounts;
 import io.sluicemq.broker.flow.RoutingView;
@@ -120,7 +120,7 @@ public final class DeadLetterPublisher {
             @Override
             public List<Message> blockedMessages() {
                 return admission.blockedRequests(queue).stream()
-                        .map(each -> ((DeadLetterRequest) each.request()).source.message()).toList();
+                        .map(each -> ((DeadLetterRequest) each).source.message()).toList();
             }
 
             @Override
@@ -168,12 +168,12 @@ public final class DeadLetterPublisher {
      */
     private long uncharge(Queue queue, CapacityAccount full, long bytes) {
         long freed = 0;
-        for (BlockedRequest each : admission.blockedRequests(queue)) {
+        for (AdmissionRequest each : admission.blockedRequests(queue)) {
             boolean exceeds = full.isExceeded();
             if (!exceeds && (freed >= bytes || isUnchargeLimitReached(queue))) {
                 break;
             }
-            freed += ((DeadLetterRequest) each.request()).uncharge(!exceeds);
+            freed += ((DeadLetterRequest) each).uncharge(!exceeds);
         }
         return freed;
     }

@@ -124,11 +124,6 @@ public final class DuplicateDetector {
             this.message = message.duplicateId(mayBeRejected ? null : id);
         }
 
-        /** Returns whether the length limits must decide before the append, so that one record has message and ID. */
-        public boolean needsPromises() {
-            return durable && mayBeRejected;
-        }
-
         /** Each queue has promised capacity or, unless {@code all}, has rejected the message and left its route. */
         public void onPromised(boolean all) {
             promised = true;

@@ -65,6 +65,7 @@ class WaitReasonTest {
             case CONGESTION -> new Case("in flight from event loop", this::floodSlowLoop);
             case JOURNAL_CAPACITY -> new Case("the disk of the journal", this::uploadToHungDisk);
             case JOURNAL_SYNC -> new Case("the disk of the journal", this::publishToHungDisk);
+            case JOURNAL_READ -> new Case("the disk of the journal", this::readSpoolFromHungDisk);
             case REPLICATION -> new Case("the leader's disk", this::publishToHungLeader);
             case YIELDING -> new Case("mostly user 'guest' in virtual host '/'", this::floodFanOut);
             case THROTTLED -> new Case("the consumers of queue 'q'", this::outrunConsumer);
@@ -152,6 +153,17 @@ class WaitReasonTest {
         start("");
         fault().stallDisk();
         publishConfirmed();
+    }
+
+    private void readSpoolFromHungDisk() throws Exception {
+        start(FULL);
+        Socket client = stomp();
+        for (int i = 0; i < 10; i++) {
+            write(client, "SEND\ndestination:/queue/q\n\n" + "x".repeat(70_000) + "\0");
+        }
+        await().atMost(TIMEOUT).until(() -> broker.counters().parkedMessages() == 9);
+        fault().stallDisk();
+        channel.basicConsume(QUEUE, true, (_, _) -> {}, _ -> {});
     }
 
     private void publishToHungLeader() throws Exception {

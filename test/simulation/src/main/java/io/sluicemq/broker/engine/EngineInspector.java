@@ -4,17 +4,15 @@ import io.sluicemq.broker.eventloop.QueueProxy;
 import io.sluicemq.broker.eventloop.RoutingResult;
 import io.sluicemq.broker.flow.AdmissionController;
 import io.sluicemq.broker.flow.AdmissionRequest;
-import io.sluicemq.broker.flow.BlockedRequest;
-import io.sluicemq.broker.flow.ProducerWaitQueue;
 import io.sluicemq.broker.host.VirtualHost;
 import io.sluicemq.broker.observe.metrics.BrokerCounters;
 import io.sluicemq.broker.queue.Queue;
 import io.sluicemq.broker.resource.capacity.CapacityAccount;
-import io.sluicemq.broker.resource.capacity.CapacityRequest;
 import io.sluicemq.broker.resource.memory.ResourceAlarmMonitor;
 import io.sluicemq.broker.session.ServerSession;
 import java.util.ArrayList;
 import java.util.Collection;
+import java.util.Comparator;
 import java.util.HashSet;
 import java.util.IdentityHashMap;
 import java.util.List;
@@ -103,7 +101,9 @@ public final class EngineInspector {
      * @param mustBeBehind whether an earlier request of its producer is blocked on one of its queues
      */
     public record BlockedRequestView(
-            CapacityRequest.Requester holder,
+            AdmissionRequest holder,
+            String connection,
+            String producer,
             boolean internal,
             Set<String> queues,
             Set<CapacityAccount> accounts,
@@ -112,16 +112,7 @@ public final class EngineInspector {
             boolean behind,
             boolean mustBeBehind,
             boolean awaitsAlarm,
-            boolean backingOff) {
-
-        public String connection() {
-            return holder.connection();
-        }
-
-        public String producer() {
-            return holder.producer();
-        }
-    }
+            boolean backingOff) {}
 
     /** All blocked requests, in order per producer. Call only when all loops are idle. */
     public List<BlockedRequestView> waiting() {
@@ -149,13 +140,13 @@ public final class EngineInspector {
     }
 
     private void add(AdmissionController admission, List<BlockedRequestView> all) {
-        Map<ProducerWaitQueue, Set<QueueProxy>> before = new IdentityHashMap<>();
-        for (BlockedRequest blocked : admission.blockedRequests()) {
-            AdmissionRequest request = blocked.request();
+        Map<Object, Set<QueueProxy>> before = new IdentityHashMap<>();
+        for (AdmissionRequest request : admission.blockedRequests().stream().filter(AdmissionRequest::isParked)
+                .sorted(Comparator.comparingInt(AdmissionRequest::sequence)).toList()) {
             Set<String> queues = new HashSet<>();
             Set<CapacityAccount> accounts = new HashSet<>();
             exchanges().stream().filter(each -> request.exchangeMessages(each) > 0).forEach(accounts::add);
-            Set<QueueProxy> taken = before.computeIfAbsent(blocked.waitQueue(), waitQueue -> new HashSet<>());
+            Set<QueueProxy> taken = before.computeIfAbsent(request.scope(), _ -> new HashSet<>());
             boolean mustBeBehind = false;
             for (QueueProxy target : request.targets()) {
                 CapacityAccount account = target.queue().account();
@@ -166,13 +157,14 @@ public final class EngineInspector {
                 }
                 mustBeBehind |= !taken.add(target);
             }
-            boolean awaitsAlarm = blocked.mayRetry() && !admission.isInternal() && mayAwaitAlarm(request);
+            boolean awaitsAlarm = request.mayRetry() && !admission.isInternal() && mayAwaitAlarm(request);
             all.add(new BlockedRequestView(
-                    blocked, admission.isInternal(), queues, accounts, request.publishes(), request.sizeBytes(),
-                    blocked.hasPredecessor(),
+                    request, admission.client().toString(), admission.describe(request, request.scope()),
+                    admission.isInternal(), queues, accounts, request.publishes(), request.sizeBytes(),
+                    request.hasPredecessor(),
                     mustBeBehind,
                     awaitsAlarm,
-                    blocked.mayRetry() && !awaitsAlarm));
+                    request.mayRetry() && !awaitsAlarm));
         }
     }
 

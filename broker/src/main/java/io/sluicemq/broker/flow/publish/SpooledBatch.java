@@ -1,4 +1,4 @@
-package io.sluicemq.broker.session;
+package io.sluicemq.broker.flow.publish;
 
 import static java.util.Objects.requireNonNull;
 
@@ -10,7 +10,7 @@ import io.sluicemq.api.message.Message;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.broker.journal.MalformedRecordException;
 import io.sluicemq.broker.journal.MessageRecord;
-import io.sluicemq.broker.settings.config.BrokerConfig;
+import io.sluicemq.broker.resource.memory.MemoryBudget;
 import java.nio.ByteBuffer;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
@@ -30,13 +30,21 @@ final class SpooledBatch implements Callback<Message> {
     private final int[] offsets;
     /** Its body holds the records, on the heap until the journal has accepted them. */
     private Message carrier;
+    /** The records, during the task in which {@link SpoolReader} has them in memory. */
+    private @Nullable Message loaded;
     private @Nullable BodyWriter writer;
+    /** The memory that its publishes have given up, which stays charged until {@link #write}. */
+    private long freedBytes;
+
+    private long freedLargeBytes;
     private boolean writing;
+    /** Its publishes that have not ended, and one for {@link #write}. */
     private int unreleased;
 
-    SpooledBatch(PublishSpool spool, List<Message> messages) {
+    SpooledBatch(PublishSpool spool, List<PublishRequest> requests) {
+        List<Message> messages = requests.stream().map(PublishRequest::message).toList();
         this.spool = spool;
-        this.unreleased = messages.size();
+        this.unreleased = messages.size() + 1;
         this.offsets = new int[messages.size() + 1];
         List<byte[]> names = messages.stream().map(MessageRecord::names).toList();
         for (int i = 0; i < messages.size(); i++) {
@@ -49,13 +57,21 @@ final class SpooledBatch implements Callback<Message> {
         this.carrier = new Message(
                 messages.getFirst().format(), "", "", List.of(), EMPTY, records.array(), false, 0, Message.NO_TTL,
                 null);
+        for (int i = 0; i < requests.size(); i++) {
+            PublishRequest request = requests.get(i);
+            long before = request.memoryBytes();
+            request.moveTo(this, i, i == 0 ? null : requests.get(i - 1));
+            freedBytes += before - request.memoryBytes();
+            freedLargeBytes += MemoryBudget.largePart(before) - MemoryBudget.largePart(request.memoryBytes());
+        }
     }
 
     void write(BodyStore store) {
-        spool.adjustMemory(memoryBytes());
+        spool.charge(memoryBytes() - freedBytes, -freedLargeBytes);
         writing = true;
         spool.onWriteChanged(1);
         writer = store.spill(carrier, this);
+        release();
     }
 
     private int memoryBytes() {
@@ -64,9 +80,10 @@ final class SpooledBatch implements Callback<Message> {
 
     @Override
     public void onSuccess(Message stored) {
-        spool.adjustMemory(-carrier.bodyBytes());
+        int writtenBytes = carrier.bodyBytes();
         carrier = stored.withBody(requireNonNull(stored.chunks()), EMPTY);
         endWrite();
+        spool.charge(-writtenBytes, 0);
     }
 
     @Override
@@ -84,15 +101,25 @@ final class SpooledBatch implements Callback<Message> {
         store.load(carrier, Integer.MAX_VALUE, callback);
     }
 
-    Message decode(Message loaded, int index, BrokerConfig config) throws MalformedRecordException {
-        ByteBuffer record = ByteBuffer.wrap(loaded.body(), offsets[index], offsets[index + 1] - offsets[index]);
-        return MessageRecord.decode(record, config::format, _ -> null).duplicateId(MessageRecord.duplicateId(record));
+    void setLoaded(@Nullable Message records) {
+        loaded = records;
+    }
+
+    boolean isLoaded() {
+        return loaded != null;
+    }
+
+    Message decode(int index) throws MalformedRecordException {
+        ByteBuffer record =
+                ByteBuffer.wrap(requireNonNull(loaded).body(), offsets[index], offsets[index + 1] - offsets[index]);
+        return MessageRecord.decode(record, spool.config()::format, _ -> null)
+                .duplicateId(MessageRecord.duplicateId(record));
     }
 
     /** Ends one message's use of the batch. */
     void release() {
         if (--unreleased == 0) {
-            spool.adjustMemory(-memoryBytes());
+            spool.charge(-memoryBytes(), 0);
             carrier.releaseBody();
             if (writing) {
                 requireNonNull(writer).abort();

@@ -1,4 +1,4 @@
-package io.sluicemq.broker.session;
+package io.sluicemq.broker.flow.publish;
 
 import io.sluicemq.api.message.ConnectionIdentity;
 import io.sluicemq.api.producer.BlockedReason;
@@ -9,12 +9,9 @@ import io.sluicemq.api.session.SessionListener;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.base.OneShotTimer;
 import io.sluicemq.broker.eventloop.LoopStorage;
-import io.sluicemq.broker.eventloop.LoopTasks;
 import io.sluicemq.broker.eventloop.RoutingResult;
 import io.sluicemq.broker.resource.memory.LoopMemoryTracker;
 import io.sluicemq.broker.resource.memory.ResourceAlarmMonitor;
-import io.sluicemq.broker.transaction.SessionTransactions;
-import java.util.Objects;
 import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 
@@ -29,18 +26,29 @@ import org.jspecify.annotations.Nullable;
  * transactions are rolled back after a timeout, which gives paging and consumers time to clear the alarm first.
  */
 @LoopOwned
-final class SessionAlarmState {
+public final class SessionAlarmState {
+
+    /** The session's open transactions. */
+    public interface Transactions {
+        int count();
+
+        boolean exceedsMemoryShare();
+
+        void pageOut();
+
+        void abortHolders();
+    }
 
     private static final long TRANSACTION_TIMEOUT_NANOS = TimeUnit.SECONDS.toNanos(10);
 
-    private final SessionTransactions transactions;
+    private final Transactions transactions;
     private final LoopStorage storage;
     private final LoopMemoryTracker memory;
     private final ResourceAlarmMonitor alarms;
     private final SessionListener listener;
     private final SessionSpec spec;
     private final ConnectionIdentity client;
-    private final SessionProducers producers;
+    private final PublishHandler.Owner producers;
     /** The route of the publish that blocked the session, or else of its latest one. */
     private RoutingResult route = RoutingResult.EMPTY;
     /** Whether that publish was persistent and arrived during a disk alarm. */
@@ -56,8 +64,8 @@ final class SessionAlarmState {
     private boolean closed;
     private final OneShotTimer transactionTimeout;
 
-    SessionAlarmState(LoopTasks tasks, LoopStorage storage, LoopMemoryTracker memory, SessionSpec spec,
-            ConnectionIdentity client, SessionProducers producers) {
+    public SessionAlarmState(LoopStorage storage, LoopMemoryTracker memory, SessionSpec spec, ConnectionIdentity client,
+            PublishHandler.Owner producers, Transactions transactions) {
         this.storage = storage;
         this.memory = memory;
         this.alarms = memory.alarms();
@@ -66,28 +74,22 @@ final class SessionAlarmState {
         this.client = client;
         this.producers = producers;
         this.transactionTimeout = new OneShotTimer(storage.loop());
-        this.transactions =
-                new SessionTransactions(tasks, memory, Objects.requireNonNull(client.holder()), producers.disk(),
-                        this::refreshLater);
+        this.transactions = transactions;
     }
 
-    SessionTransactions transactions() {
-        return transactions;
-    }
-
-    boolean isBlocked() {
+    public boolean isBlocked() {
         return blocked;
     }
 
-    RoutingResult route() {
+    public RoutingResult route() {
         return route;
     }
 
-    long bufferedBytes() {
+    public long bufferedBytes() {
         return bufferedBytes;
     }
 
-    void addBufferedBytes(long delta) {
+    public void addBufferedBytes(long delta) {
         boolean exceeded = blocked && exceedsBufferShare();
         bufferedBytes += delta;
         if (exceeded && !exceedsBufferShare()) {
@@ -96,7 +98,7 @@ final class SessionAlarmState {
     }
 
     /** Records a publish, and notifies the listener if an alarm applies to it. */
-    void onPublish(RoutingResult target, boolean persistent) {
+    public void onPublish(RoutingResult target, boolean persistent) {
         latestRoute = target;
         latestPersistent = persistent;
         track(target, persistent);
@@ -152,8 +154,7 @@ final class SessionAlarmState {
     }
 
     /** Returns the alarm for which a request must wait, or null. */
-    @Nullable
-    BlockedReason block(RoutingResult target, boolean persistent) {
+    public @Nullable BlockedReason block(RoutingResult target, boolean persistent) {
         if (!(alarmFor(target, persistent) instanceof String reason) || target.size() == 0 || closed
                 || (listener.requestsTimeOut() && !exceedsDiskShareOfUser(target, persistent))) {
             return null;
@@ -174,12 +175,12 @@ final class SessionAlarmState {
     }
 
     /** Returns whether an alarm withholds credit for this route, whose messages may be persistent. */
-    boolean limitsCredit(RoutingResult target) {
+    public boolean limitsCredit(RoutingResult target) {
         return limitsInput(target, exceedsDiskShare(target, true));
     }
 
     /** Returns whether an alarm limits further input for this route, and if so notifies the listener. */
-    boolean limitsInput(RoutingResult target, boolean persistent) {
+    public boolean limitsInput(RoutingResult target, boolean persistent) {
         boolean limits = reason(target, persistent) != null;
         if (limits) {
             track(target, persistent);
@@ -187,7 +188,7 @@ final class SessionAlarmState {
         return limits;
     }
 
-    boolean limitsLatestPublish() {
+    public boolean limitsLatestPublish() {
         return reason(latestRoute, latestPersistent) != null;
     }
 
@@ -197,13 +198,13 @@ final class SessionAlarmState {
         }
     }
 
-    private void refreshLater() {
+    public void refreshLater() {
         if (blocked) {
             storage.loop().execute(alarms::refreshSessions);
         }
     }
 
-    void refresh() {
+    public void refresh() {
         if (closed) {
             return;
         }
@@ -246,7 +247,7 @@ final class SessionAlarmState {
         return bufferedBytes > memory.budget().limits().sessionInputShareBytes();
     }
 
-    void close() {
+    public void close() {
         closed = true;
         if (blocked) {
             transactionTimeout.cancel();

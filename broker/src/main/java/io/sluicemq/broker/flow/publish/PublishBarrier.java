@@ -1,4 +1,4 @@
-package io.sluicemq.broker.session;
+package io.sluicemq.broker.flow.publish;
 
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.producer.BlockedReason;

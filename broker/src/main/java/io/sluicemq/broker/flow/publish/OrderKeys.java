@@ -1,0 +1,46 @@
+package io.sluicemq.broker.flow.publish;
+
+import io.sluicemq.api.message.Message;
+import io.sluicemq.api.producer.Producer;
+import io.sluicemq.broker.eventloop.RoutingResult;
+import io.sluicemq.broker.flow.MulticastAccounts;
+import io.sluicemq.broker.flow.PublishDeferrer;
+import io.sluicemq.broker.queue.Queue;
+import io.sluicemq.broker.resource.capacity.CapacityAccount;
+import io.sluicemq.broker.resource.container.PublisherCharges;
+import java.util.Set;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+
+/** Finds the keys under which a producer's waiting publishes stay in order. */
+final class OrderKeys {
+
+    private OrderKeys() {}
+
+    /**
+     * Returns the target queues, or the topic if the producer orders per topic. Such a publish also follows those that
+     * wait for the same accounts, so that a thousand topics with one slow subscriber form one line instead of a thousand.
+     */
+    static Object[] of(
+            Message message, RoutingResult route, @Nullable MulticastAccounts multicast, @Nullable Producer producer) {
+        if (producer == null || !producer.ordersPerTopic()) {
+            return route.targets();
+        } else if (route.publisherCharges() instanceof PublisherCharges charges
+                && charges.mayExceedLimit(message.routingKey(), message, route.size() > 1)) {
+            return new Object[] {message.routingKey()};
+        }
+        Set<CapacityAccount> blocking = Stream.concat(
+                PublishDeferrer.accounts(route, multicast).filter(account -> account.blocks(message.sizeBytes())),
+                route.queues().stream().filter(queue -> isBlockedByAlarm(queue, message)).map(Queue::account))
+                .collect(Collectors.toUnmodifiableSet());
+        return blocking.isEmpty() ? new Object[] {message.routingKey()} : new Object[] {message.routingKey(), blocking};
+    }
+
+    private static boolean isBlockedByAlarm(Queue queue, Message message) {
+        return queue.alarm().blocksProducers() || queue.disk().blocks(message.durable())
+                || (queue.publisherCharges() instanceof PublisherCharges charges
+                        && message.retainedBy() instanceof String user
+                        && charges.limits(user));
+    }
+}

@@ -1,0 +1,321 @@
+package io.sluicemq.broker.flow.publish;
+
+import io.sluicemq.api.BrokerError;
+import io.sluicemq.api.Completion;
+import io.sluicemq.api.admin.Counter;
+import io.sluicemq.api.message.HistoryId;
+import io.sluicemq.api.message.Message;
+import io.sluicemq.api.producer.BlockedReason;
+import io.sluicemq.api.producer.PendingPublishResult;
+import io.sluicemq.api.producer.Producer;
+import io.sluicemq.base.LoopOwned;
+import io.sluicemq.base.WorkScheduler;
+import io.sluicemq.base.resource.Resource;
+import io.sluicemq.base.resource.Share;
+import io.sluicemq.broker.eventloop.LoopStorage;
+import io.sluicemq.broker.eventloop.RoutingResult;
+import io.sluicemq.broker.flow.AdmissionController;
+import io.sluicemq.broker.flow.MulticastAccounts;
+import io.sluicemq.broker.flow.PublishDeferrer;
+import io.sluicemq.broker.flow.RoutingView;
+import io.sluicemq.broker.flow.credit.CreditReservation;
+import io.sluicemq.broker.flow.duplicate.DuplicateDetector;
+import io.sluicemq.broker.flow.permit.ConnectionPermit;
+import io.sluicemq.broker.observe.metrics.LoopCounters;
+import io.sluicemq.broker.resource.container.PublisherCharges;
+import io.sluicemq.broker.resource.disk.ConnectionDiskState;
+import io.sluicemq.broker.resource.memory.InputBudget;
+import io.sluicemq.broker.resource.memory.LoopMemoryTracker;
+import io.sluicemq.broker.routing.matching.SlicedEvaluation;
+import java.util.List;
+import java.util.Set;
+import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The entrance of a session's publishes. One that meets every {@code Condition} is stored at once and allocates nothing.
+ * Any other becomes a {@link PublishRequest}, about which {@link AdmissionController} decides. Owned by the session's loop.
+ */
+@LoopOwned
+public final class PublishHandler {
+
+    private static final String CLOSED_WHILE_BLOCKED = "connection closed while the publish was blocked";
+    private static final boolean[] ONE_RESERVED = {true};
+
+    /** The session whose publishes these are. */
+    public interface Owner {
+        RoutingView host();
+
+        AdmissionController admission();
+
+        SessionAlarmState alarm();
+
+        ConnectionPermit inputReport();
+
+        ConnectionDiskState disk();
+
+        InputBudget.Account input();
+
+        Share share(Resource resource);
+
+        /** Returns the session's part of the memory for input. */
+        long fairShareBytes();
+
+        /** Returns the memory that its spooled publishes may use. */
+        long parkingLimitBytes();
+
+        /** Pauses (true) or resumes the connection's input while the broker works on a message. Calls may nest. */
+        void yieldInput(boolean yielding);
+    }
+
+    private final Owner session;
+    private final LoopStorage storage;
+    private final LoopMemoryTracker memory;
+    private final LoopCounters counters;
+    private final AdmissionController admission;
+    private final PublishWriter writer;
+    private final PublishSpool spool;
+    private @Nullable PublishBarrier barrier;
+    private int unrouted;
+
+    public PublishHandler(
+            Owner session, LoopStorage storage, LoopMemoryTracker memory, LoopCounters counters, SpoolReader reader) {
+        this.session = session;
+        this.storage = storage;
+        this.memory = memory;
+        this.counters = counters;
+        this.admission = session.admission();
+        this.writer = new PublishWriter(session, storage, memory, counters);
+        this.spool = new PublishSpool(session, storage, memory, counters, reader);
+    }
+
+    /**
+     * Admits a client's publish. If it is blocked, it may wait in the journal.
+     *
+     * @param multicast the accounts of the message's topics or exchanges; null if none of them has a limit
+     * @param completion null if the publish needs no confirm
+     * @param producer null if there is no client to slow down
+     */
+    public void publish(Message message, RoutingResult route, @Nullable MulticastAccounts multicast,
+            @Nullable Completion completion, @Nullable Producer producer) {
+        if (producer != null && refusalOf(message, route, multicast, producer) instanceof BrokerError error) {
+            PublishWriter.beginStep(completion);
+            onRejected(message.historyId(), completion, producer, error);
+        } else {
+            admit(message, route, multicast, completion, producer, creditOf(producer), producer != null);
+        }
+    }
+
+    /** Admits the publish of a link, which waits in memory if it is blocked. */
+    public void publishFromLink(Message message, RoutingResult route, @Nullable MulticastAccounts multicast,
+            Completion completion, Producer producer, boolean onCredit) {
+        admit(message, route, multicast, completion, producer, onCredit ? creditOf(producer) : null, false);
+    }
+
+    private void admit(Message message, RoutingResult route, @Nullable MulticastAccounts multicast,
+            @Nullable Completion completion, @Nullable Producer producer, @Nullable CreditReservation credit,
+            boolean maySpool) {
+        boolean follows = mustFollow(message, route, multicast, producer)
+                || (admission.deferrer() instanceof PublishDeferrer deferrer
+                        && deferrer.divert(message, message.sizeBytes(), route, multicast) != null);
+        boolean[] reserved = credit == null ? null : spend(credit, message, route, multicast, producer, follows);
+        if (!PublishWriter.needsPromises(message, route, completion)) {
+            if (reserved != null) {
+                if (multicast != null && route.size() > 0) {
+                    message.charge(multicast.charge(message.sizeBytes(), message.memoryBytes(), route.targets()));
+                }
+                writer.store(message, route, route.targets(), reserved, completion, producer);
+                return;
+            } else if (!follows && multicast == null && !isHeldBack(message, route, producer)
+                    && !hasRateLimit(message, route)) {
+                boolean limited = route.isLimited();
+                if (!limited || tryReserveInOneQueue(message, route)) {
+                    writer.store(message, route, route.targets(), limited ? ONE_RESERVED : null, completion, producer);
+                    return;
+                }
+            }
+        }
+        PublishRequest request = new PublishRequest(this, message, route, multicast, completion, producer, maySpool);
+        if (reserved != null) {
+            request.markReserved(reserved);
+        }
+        admission.submit(request, scopeOf(producer), reserved == null && credit != null && credit.isTimedOut()
+                ? credit.takeBlockedSinceNanos()
+                : storage.loop().nanoTime());
+    }
+
+    /** Spends one credit. Returns which targets it has reserved capacity in, or null if it does not cover the message. */
+    private boolean @Nullable [] spend(CreditReservation credit, Message message, RoutingResult route,
+            @Nullable MulticastAccounts multicast, @Nullable Producer producer, boolean follows) {
+        credit.onRouted(route);
+        if (follows || (memory.alarms().hasDiskShareAlarm() && isHeldBack(message, route, producer))) {
+            credit.spendBlocked();
+        } else if ((multicast != null && !multicast.copies().isEmpty()) || hasRateLimit(message, route)) {
+            credit.spendUnreserved(); // credit covers one topic, and no rate limit
+        } else {
+            return credit.spend(message.sizeBytes(), route, multicast == null ? null : multicast.own());
+        }
+        return null;
+    }
+
+    private boolean tryReserveInOneQueue(Message message, RoutingResult route) {
+        return route.size() == 1 && admission.isIdle() && route.targets()[0].queue().account()
+                .reserve(storage.loop(), message.sizeBytes(), 1, null, Set.of()) == null;
+    }
+
+    /**
+     * Returns and counts the error of a publish that may not enter the line. A producer's first blocked publish for a
+     * queue always may, so one that waits for each confirm never fails.
+     */
+    private @Nullable BrokerError refusalOf(
+            Message message, RoutingResult route, @Nullable MulticastAccounts multicast, Producer producer) {
+        BrokerError error =
+                route.publisherCharges() instanceof PublisherCharges charges ? charges.checkCapacity(message) : null;
+        if (error == null && producer.parkedMessages() > 0 && session.inputReport().exceedsParkingLimit(producer)
+                && mustFollow(message, route, multicast, producer) && !route.prefersPause()) {
+            error = session.inputReport().refuseParking(producer);
+        }
+        if (error != null) {
+            counters.increment(Counter.REFUSED_BY_POLICY);
+        } else if (producer.blockedReason() instanceof BlockedReason reason
+                && session.inputReport().dropsIfBlocked(producer, message)
+                && (isHeldBack(message, route, producer) || mustFollow(message, route, multicast, producer))) {
+            counters.increment(Counter.DROPPED_WHILE_BLOCKED);
+            return new BrokerError.AddressFull(message.address(), session.host().name(), reason.limit());
+        }
+        return error;
+    }
+
+    private Object scopeOf(@Nullable Producer producer) {
+        return producer == null ? this : producer;
+    }
+
+    private boolean mustFollow(
+            Message message, RoutingResult route, @Nullable MulticastAccounts multicast, @Nullable Producer producer) {
+        return !admission.isIdle()
+                && admission.mustFollow(scopeOf(producer), OrderKeys.of(message, route, multicast, producer));
+    }
+
+    private boolean hasRateLimit(Message message, RoutingResult route) {
+        return admission.rateLimitsOf(message, route) != null;
+    }
+
+    private boolean isHeldBack(Message message, RoutingResult route, @Nullable Producer producer) {
+        return blockingBarrier(message, route) != null
+                || blockingAlarm(message.routingKey(), message, message.durable(), route, producer) != null;
+    }
+
+    @Nullable
+    BlockedReason blockingBarrier(Message address, RoutingResult route) {
+        return barrier == null || route.size() == 0 ? null : barrier.block(address);
+    }
+
+    /** @param sized the message, or a placeholder of its size */
+    @Nullable
+    BlockedReason blockingAlarm(
+            String routingKey, Message sized, boolean durable, RoutingResult route, @Nullable Producer producer) {
+        // Clients must be able to delete or replace the retained messages that hold the space.
+        if (memory.alarms().hasDiskShareAlarm() && !memory.alarms().hasMemoryAlarm()
+                && route.publisherCharges() instanceof PublisherCharges charges
+                && charges.mayExceedLimit(routingKey, sized, route.size() > 1)) {
+            return null;
+        }
+        return session.alarm().blockPublish(producer, route, durable);
+    }
+
+    private static @Nullable CreditReservation creditOf(@Nullable Producer producer) {
+        return producer != null && producer.credit() instanceof CreditReservation credit ? credit : null;
+    }
+
+    /** Fails a pending step of the confirm. Without a confirm, the producer reports the error. */
+    void onRejected(@Nullable HistoryId historyId, @Nullable Completion completion, @Nullable Producer producer,
+            BrokerError error) {
+        writer.observer().onRefused(historyId, error);
+        if (completion != null) {
+            completion.fail(storage.loop(), error);
+        } else if (producer != null) {
+            producer.onRejected(error);
+        }
+    }
+
+    /** Counts a waiting publish of a connection that has closed, and fails a pending step of its confirm. */
+    public void onDropped(@Nullable HistoryId historyId, @Nullable Completion completion) {
+        writer.observer().onDiscarded(historyId, CLOSED_WHILE_BLOCKED);
+        counters.increment(Counter.DROPPED_UNCONFIRMED);
+        if (completion != null) {
+            // Use a separate task to avoid calling the protocol re-entrantly.
+            storage.loop().execute(() -> completion.fail(
+                    storage.loop(), new BrokerError.Unavailable(CLOSED_WHILE_BLOCKED)));
+        }
+    }
+
+    // ---- messages without a route
+
+    /**
+     * Lets a message wait until its selectors are evaluated.
+     *
+     * @param result computes the route once the evaluations have ended
+     */
+    public PendingPublishResult awaitRoute(Message message, List<SlicedEvaluation> evaluations, WorkScheduler scheduler,
+            Supplier<RoutingResult> result) {
+        RouteRequest request = new RouteRequest(this, message, evaluations, scheduler, result);
+        unrouted++;
+        admission.submit(request, RouteRequest.SCOPE);
+        return request;
+    }
+
+    void onRouteKnown() {
+        unrouted--;
+    }
+
+    /** Whether a message waits for its route, in which case every later one must {@link #awaitRoute} too. */
+    public boolean hasPendingRoutes() {
+        return unrouted > 0;
+    }
+
+    /** Pauses the connection's input, so that only what its protocol has already processed lines up behind a message. */
+    void beginWork() {
+        session.yieldInput(true);
+    }
+
+    void endWork() {
+        storage.loop().execute(() -> session.yieldInput(false)); // a closing protocol must not be re-entered
+    }
+
+    // ---- the parts
+
+    public void setBarrier(PublishBarrier value) {
+        barrier = value;
+    }
+
+    public void close() {
+        if (barrier != null) {
+            barrier.close();
+        }
+    }
+
+    public DuplicateDetector duplicates() {
+        return writer.duplicates();
+    }
+
+    public PublishSpool spool() {
+        return spool;
+    }
+
+    PublishWriter writer() {
+        return writer;
+    }
+
+    Owner session() {
+        return session;
+    }
+
+    LoopCounters counters() {
+        return counters;
+    }
+
+    @Override
+    public String toString() {
+        return "publisher";
+    }
+}

@@ -1,0 +1,328 @@
+package io.sluicemq.broker.flow.publish;
+
+import static java.util.Objects.requireNonNull;
+
+import io.sluicemq.api.BrokerError;
+import io.sluicemq.api.Completion;
+import io.sluicemq.api.message.HistoryId;
+import io.sluicemq.api.message.Message;
+import io.sluicemq.api.producer.BlockedReason;
+import io.sluicemq.api.producer.Producer;
+import io.sluicemq.base.LoopOwned;
+import io.sluicemq.broker.eventloop.RoutingResult;
+import io.sluicemq.broker.flow.AdmissionController;
+import io.sluicemq.broker.flow.AdmissionRequest;
+import io.sluicemq.broker.flow.CapacityOverdraft;
+import io.sluicemq.broker.flow.Condition;
+import io.sluicemq.broker.flow.MessageAdmissionRequest;
+import io.sluicemq.broker.flow.MulticastAccounts;
+import io.sluicemq.broker.flow.PublishDeferrer;
+import io.sluicemq.broker.flow.RouteProbe;
+import io.sluicemq.broker.journal.MalformedRecordException;
+import io.sluicemq.broker.resource.capacity.CapacityAccount;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * A publish that cannot be stored at once. It is the same object, at the same place in the line, whether its content is
+ * in memory or in a {@link SpooledBatch}. In the latter case, {@link #message} is a probe with its address.
+ */
+@LoopOwned
+final class PublishRequest extends MessageAdmissionRequest implements PublishDeferrer.Deferrable {
+
+    /** Heap size of a spooled publish, including its confirm. */
+    private static final int ENTRY_BYTES = 168;
+    /** Heap size of the wait of a publish without a predecessor. */
+    private static final int WAIT_BYTES = 1024;
+    /** Heap size of a destination that differs from that of the previous publish, and of each of its queues. */
+    private static final int DESTINATION_BYTES = 384;
+    private static final int TARGET_BYTES = 24;
+
+    /** Where the content of a publish is, or is about to be. */
+    private enum Location {
+        /** In memory, where it stays. */
+        MEMORY,
+        /** In memory, unless the spool takes it when it is parked. */
+        UNDECIDED,
+        /** In the journal, within the allowance. */
+        SPOOL,
+        /** In the journal beyond the allowance, because its body was written as it arrived. */
+        EXCESS
+    }
+
+    private final PublishHandler handler;
+    private final @Nullable Completion completion;
+    private final @Nullable Producer producer;
+    private final @Nullable HistoryId historyId;
+    private final int bodyBytes;
+    private final boolean durable;
+    /** A cache; see {@link #route()}. */
+    private @Nullable RoutingResult route;
+
+    private Location location;
+    private @Nullable SpooledBatch batch;
+    private int index;
+    private int memoryBytes;
+    private int chargedBytes;
+    private boolean mayDefer = true;
+    private PublishWriter.@Nullable Promises promises;
+
+    PublishRequest(PublishHandler handler, Message message, RoutingResult route, @Nullable MulticastAccounts multicast,
+            @Nullable Completion completion, @Nullable Producer producer, boolean maySpool) {
+        super(handler.counters(), message, route.targets(), multicast);
+        this.handler = handler;
+        this.route = route;
+        this.completion = completion;
+        this.producer = producer;
+        this.historyId = message.historyId();
+        this.bodyBytes = message.bodyBytes();
+        this.durable = message.durable();
+        this.location = maySpool ? Location.UNDECIDED : Location.MEMORY;
+        this.memoryBytes = message.memoryBytes();
+        this.chargedBytes = message.sizeBytes();
+        message.retainBody();
+        PublishWriter.beginStep(completion);
+    }
+
+    /** Returns the route to its current targets, which the drop policy, deferral and late subscribers change. */
+    private RoutingResult route() {
+        if (route == null || route.targets() != targets()) {
+            route = RoutingResult.of(targets());
+        }
+        return route;
+    }
+
+    private AdmissionController admission() {
+        return handler.session().admission();
+    }
+
+    @Override
+    protected @Nullable Producer producer() {
+        return producer;
+    }
+
+    @Override
+    protected Object[] orderKeys() {
+        return OrderKeys.of(message(), route(), exchange(), producer);
+    }
+
+    // ---- the conditions
+
+    @Override
+    protected void followDeferredMessages() {
+        if (mayDefer && admission().deferrer() instanceof PublishDeferrer deferrer && deferrer.divert(
+                message(), Math.toIntExact(sizeBytes()), route(), exchange()) instanceof RoutingResult deferralQueue) {
+            redirect(deferralQueue.targets()); // a deferred message does not count against its topics yet
+            if (handler.writer().loop().nanoTime() - sinceNanos() >= deferrer.delayNanos()) {
+                postpone(deferrer.delayNanos());
+            }
+        }
+        mayDefer = false;
+    }
+
+    @Override
+    public List<Message> messagesBlockedBy(CapacityAccount full) {
+        return routedMessages();
+    }
+
+    @Override
+    public void defer() {
+        mayDefer = true;
+        admission().restart(this);
+    }
+
+    @Override
+    protected @Nullable BlockedReason blockingBarrier() {
+        return handler.blockingBarrier(message(), route());
+    }
+
+    @Override
+    protected @Nullable BlockedReason blockingAlarm() {
+        return handler.blockingAlarm(message().routingKey(), sizedMessage(), durable, route(), producer);
+    }
+
+    @Override
+    protected Message sizedMessage() {
+        return isResident()
+                ? message()
+                : Message.placeholder(0, Math.toIntExact(sizeBytes()) - Message.OVERHEAD_BYTES - bodyBytes, bodyBytes);
+    }
+
+    @Override
+    protected @Nullable CapacityOverdraft overdraft() {
+        return completion instanceof CapacityOverdraft overdraft ? overdraft : null;
+    }
+
+    @Override
+    protected @Nullable String pendingWork(Condition condition) {
+        return switch (condition) {
+            case CONTENT -> isResident() || tryRestore() ? null : "the disk of the journal";
+            case LENGTH_PROMISE -> promises == null && PublishWriter.needsPromises(message(), route(), completion)
+                    ? "the length limit of '" + message().address() + "'"
+                    : null;
+            default -> null;
+        };
+    }
+
+    @Override
+    protected void startWork(Condition condition, Runnable done) {
+        if (condition == Condition.CONTENT) {
+            handler.spool().reader().read(this, done);
+        } else {
+            handler.beginWork();
+            promises = handler.writer().new Promises(message(), route(), routed(), completion, producer);
+            promises.request(takeReserved(), done);
+        }
+    }
+
+    // ---- its charge
+
+    @Override
+    public long memoryBytes() {
+        return memoryBytes;
+    }
+
+    @Override
+    protected int chargedBytes() {
+        return chargedBytes;
+    }
+
+    @Override
+    protected void beforeParking(BlockedReason reason, @Nullable AdmissionRequest previous, boolean first) {
+        PublishSpool spool = handler.spool();
+        Message message = message();
+        if (location == Location.UNDECIDED && spool.shouldTake(message, requireNonNull(producer))) {
+            location = spool.tryAcquire(message.sizeBytes())
+                    ? Location.SPOOL
+                    : message.memoryBytes() < message.sizeBytes() ? Location.EXCESS : Location.MEMORY;
+        }
+        if (location != Location.SPOOL && location != Location.EXCESS) {
+            return;
+        }
+        int overheadBytes = ENTRY_BYTES + (first ? WAIT_BYTES : 0);
+        if (!(previous instanceof PublishRequest other && hasAddressOf(other.message()) && shareRouteWith(other))) {
+            overheadBytes += DESTINATION_BYTES + message.routingKey().length() + TARGET_BYTES * targets().length;
+        }
+        route = null;
+        memoryBytes += overheadBytes;
+        // Under close-channel, the operator prefers an error to a long backlog.
+        chargedBytes = overheadBytes + (location == Location.EXCESS || reason.closesChannel()
+                ? message.sizeBytes()
+                : spool.residualBytes(message));
+        if (location == Location.EXCESS) {
+            spool.addExcess(message.sizeBytes());
+        }
+    }
+
+    @Override
+    protected void onBlocked(@Nullable CapacityAccount full) {
+        if (location == Location.SPOOL && message().chunks() == null && isWaiting()) {
+            handler.spool().add(this);
+        }
+    }
+
+    boolean isExcess() {
+        return location == Location.EXCESS;
+    }
+
+    // ---- its content
+
+    private boolean isResident() {
+        return message().format() != RouteProbe.FORMAT;
+    }
+
+    private boolean hasAddressOf(Message other) {
+        return other.exchange().equals(message().exchange()) && other.routingKey().equals(message().routingKey())
+                && other.scope() == message().scope();
+    }
+
+    /**
+     * Gives up the content, which the batch has copied.
+     *
+     * @param previous the publish before it in the batch, or null
+     */
+    void moveTo(SpooledBatch target, int position, @Nullable PublishRequest previous) {
+        Message content = message();
+        batch = target;
+        index = position;
+        memoryBytes -= content.memoryBytes();
+        replaceMessage(previous != null && hasAddressOf(previous.message())
+                ? previous.message()
+                : RouteProbe.of(content.exchange(), content.routingKey()).scope(content.scope()));
+    }
+
+    SpooledBatch batch() {
+        return requireNonNull(batch);
+    }
+
+    /** Takes the content from its batch, which must be loaded. */
+    void restore() throws MalformedRecordException {
+        replaceMessage(batch().decode(index).scope(message().scope()));
+    }
+
+    /** If the record is corrupt, the reader fails on it too and rejects the publish. */
+    private boolean tryRestore() {
+        try {
+            if (batch().isLoaded()) {
+                restore();
+            }
+        } catch (MalformedRecordException _) {
+            return false;
+        }
+        return isResident();
+    }
+
+    void onUnreadable(BrokerError error) {
+        admission().abandon(this, error);
+    }
+
+    // ---- the outcomes
+
+    @Override
+    protected void onAdmitted() {
+        PublishWriter writer = handler.writer();
+        writer.observer().onDropped(historyId, routed(), targets());
+        if (promises == null) {
+            // A topic may have gained subscribers during the read. They have no reserved capacity.
+            RoutingResult current = batch == null
+                    ? route()
+                    : route().plus(handler.session().host().lateSubscribers(message(), routed()));
+            writer.store(message(), current, routed(), takeReserved(), completion, producer);
+        } else {
+            promises.write();
+            handler.endWork();
+        }
+        releaseContent();
+        writer.endStep(completion);
+    }
+
+    @Override
+    protected void onRejected(BrokerError error) {
+        releaseContent();
+        handler.onRejected(historyId, completion, producer, error);
+    }
+
+    @Override
+    protected void onCancelled() {
+        releaseContent();
+        handler.onDropped(historyId, completion);
+    }
+
+    private void releaseContent() {
+        if (location == Location.SPOOL) {
+            handler.spool().release(this);
+        } else if (location == Location.EXCESS) {
+            handler.spool().addExcess(-sizeBytes());
+        }
+        if (batch == null) {
+            message().releaseBody();
+        } else {
+            batch.release();
+        }
+    }
+
+    @Override
+    public String toString() {
+        return (producer == null ? handler : producer.description()) + " of " + handler.session();
+    }
+}
