@@ -6,7 +6,6 @@ import java.lang.ref.WeakReference;
 import java.nio.charset.StandardCharsets;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
-import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.UUID;
@@ -43,7 +42,7 @@ public final class BoundedRegistry<V> {
     private final Predicate<V> isIdle;
     private final Map<String, V> active = new ConcurrentHashMap<>();
     private final ArrayDeque<Map.Entry<String, V>> evictionOrder = new ArrayDeque<>();
-    private final Map<Object, EvictedValue<V>> evicted = new HashMap<>();
+    private final Map<Object, EvictedValue<V>> evicted = new MixedKeyMap<>();
     private final ReferenceQueue<V> collected = new ReferenceQueue<>();
     private int usedUnits;
 

@@ -4,6 +4,7 @@ import static java.util.Objects.requireNonNull;
 
 import io.sluicemq.api.link.LinkBroker;
 import io.sluicemq.api.link.LinkQueueSpec;
+import io.sluicemq.base.KeyOrder;
 import io.sluicemq.base.LogEvent;
 import io.sluicemq.base.Loop;
 import java.time.Duration;
@@ -21,7 +22,12 @@ final class AbsentPeerMonitor {
 
     private static final Logger LOG = LoggerFactory.getLogger(AbsentPeerMonitor.class);
 
-    private record Link(String virtualHost, String key) {}
+    private record Link(String virtualHost, String key) implements Comparable<Link> {
+        @Override
+        public int compareTo(Link other) {
+            return KeyOrder.compareComponents(this, other);
+        }
+    }
 
     private final LinkBroker broker;
     private final Loop loop;

@@ -1,5 +1,6 @@
 package io.sluicemq.bridge;
 
+import io.sluicemq.base.KeyOrder;
 import io.sluicemq.base.PercentEncoding;
 import java.util.Objects;
 import java.util.regex.Matcher;
@@ -12,7 +13,7 @@ import org.jspecify.annotations.Nullable;
  * @param exchange empty for a queue
  * @param key the routing key or the queue; null if the address names only an exchange
  */
-record Amqp091Address(String exchange, @Nullable String key) {
+record Amqp091Address(String exchange, @Nullable String key) implements Comparable<Amqp091Address> {
 
     private static final Pattern PATH = Pattern.compile("/(?:queues|exchanges/([^/]+))(?:/([^/]*))?");
 
@@ -33,5 +34,10 @@ record Amqp091Address(String exchange, @Nullable String key) {
     @Nullable
     String queue() {
         return exchange.isEmpty() ? key : null;
+    }
+
+    @Override
+    public int compareTo(Amqp091Address other) {
+        return KeyOrder.compareComponents(this, other);
     }
 }

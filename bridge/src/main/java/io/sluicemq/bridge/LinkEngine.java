@@ -14,6 +14,7 @@ import io.sluicemq.api.shard.ShardNetwork;
 import io.sluicemq.api.topology.TopologyOperations;
 import io.sluicemq.api.transport.ProtocolEngine;
 import io.sluicemq.api.transport.TransportConnection;
+import io.sluicemq.base.KeyOrder;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.SnapshotRef;
 import io.sluicemq.protocol.amqp10.Amqp10Protocol;
@@ -41,7 +42,12 @@ import org.jspecify.annotations.Nullable;
  */
 public final class LinkEngine implements LinkAdmin {
 
-    private record PeerKey(String virtualHost, String user, String entry) {}
+    private record PeerKey(String virtualHost, String user, String entry) implements Comparable<PeerKey> {
+        @Override
+        public int compareTo(PeerKey other) {
+            return KeyOrder.compareComponents(this, other);
+        }
+    }
 
     /** Where the virtual hosts are, and how to log in to another shard. */
     record Shards(ShardDirectory directory, String secret, LinkTlsConfig tls) {

@@ -12,6 +12,7 @@ import io.sluicemq.api.link.LinkStatus;
 import io.sluicemq.api.topology.QueueOperation;
 import io.sluicemq.api.topology.RoutingType;
 import io.sluicemq.api.topology.TopologyOperations;
+import io.sluicemq.base.KeyOrder;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.Comparator;
@@ -37,7 +38,12 @@ final class LinkReports {
     /** An entry's status as its own event loop sees it. */
     record Snapshot(LinkEntry entry, LinkStatus status) {}
 
-    private record EntryKey(String virtualHost, String key) {}
+    private record EntryKey(String virtualHost, String key) implements Comparable<EntryKey> {
+        @Override
+        public int compareTo(EntryKey other) {
+            return KeyOrder.compareComponents(this, other);
+        }
+    }
 
     LinkReports(LinkEngine engine, BrokerAdmin admin) {
         this.engine = engine;

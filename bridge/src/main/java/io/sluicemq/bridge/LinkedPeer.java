@@ -20,6 +20,7 @@ import io.sluicemq.api.session.BrokerSession;
 import io.sluicemq.api.topology.PublishDestination;
 import io.sluicemq.api.topology.SubscriptionInfo;
 import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
+import io.sluicemq.base.KeyOrder;
 import io.sluicemq.base.LogEvent;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
@@ -81,10 +82,15 @@ final class LinkedPeer implements PeerConnection.Handler, RunningEntry {
     }
 
     /** Several remote queues may send to one local queue, but a local queue has one outgoing route. */
-    private record RouteKey(String queue, @Nullable String source) {
+    private record RouteKey(String queue, @Nullable String source) implements Comparable<RouteKey> {
 
         static RouteKey of(String queue, @Nullable String remoteAddress, boolean outgoing) {
             return new RouteKey(queue, outgoing ? null : remoteAddress);
+        }
+
+        @Override
+        public int compareTo(RouteKey other) {
+            return KeyOrder.compareComponents(this, other);
         }
     }
 

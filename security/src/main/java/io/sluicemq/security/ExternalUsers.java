@@ -8,6 +8,7 @@ import io.sluicemq.api.auth.UserAccess;
 import io.sluicemq.api.auth.UserPrincipal;
 import io.sluicemq.api.shard.ShardNetwork;
 import io.sluicemq.api.users.IdentityProviderStatus;
+import io.sluicemq.base.ImmutableCopy;
 import io.sluicemq.base.LogEvent;
 import io.sluicemq.base.SnapshotRef;
 import io.sluicemq.base.resource.Resource;
@@ -145,8 +146,9 @@ public final class ExternalUsers implements AutoCloseable {
     /** Returns a user for the one operation for which the claims were stored. The present groups apply. */
     UserPrincipal restore(String id, ExternalLogin.Claims claims) {
         String[] parts = id.split(":", 2);
-        return new Login(parts[0], claims.name(), new Identity(parts[1], claims.name(), Set.copyOf(claims.groups()),
-                claims.granted() ? UserAccess.ALL : UserAccess.NONE, ExternalLogin.NEVER)).user;
+        return new Login(parts[0], claims.name(),
+                new Identity(parts[1], claims.name(), ImmutableCopy.ofSet(claims.groups()),
+                        claims.granted() ? UserAccess.ALL : UserAccess.NONE, ExternalLogin.NEVER)).user;
     }
 
     /** Throws {@link AuthenticationException} if a name is empty, too long or has control characters. */

@@ -4,6 +4,7 @@ import io.sluicemq.api.auth.PatternVariables;
 import io.sluicemq.api.auth.Permission;
 import io.sluicemq.api.auth.VirtualHostPermissions;
 import io.sluicemq.api.users.PermissionPatterns;
+import io.sluicemq.base.ImmutableCopy;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -30,7 +31,7 @@ public record PermissionGrant(List<ResourceNamePattern> configure, List<Resource
         configure = List.copyOf(configure);
         write = List.copyOf(write);
         read = List.copyOf(read);
-        topics = Map.copyOf(topics);
+        topics = ImmutableCopy.ofMap(topics);
     }
 
     /** Compiles the patterns, or throws {@link IllegalArgumentException} describing the invalid one. */

@@ -5,6 +5,7 @@ import io.sluicemq.api.auth.SaslStep;
 import io.sluicemq.api.auth.UserAccess;
 import io.sluicemq.api.shard.ShardNetwork;
 import io.sluicemq.api.users.AccountKind;
+import io.sluicemq.base.ImmutableCopy;
 import java.util.Arrays;
 import java.util.Collection;
 import java.util.HashMap;
@@ -32,9 +33,9 @@ public final class UserAccountsSnapshot {
 
     private UserAccountsSnapshot(Map<String, User> byName, Map<String, User> byPreparedName,
             DecoyScramKeyGenerator decoys, Map<String, UserAccess> groups) {
-        this.groups = Map.copyOf(groups);
-        this.byName = Map.copyOf(byName);
-        this.byPreparedName = Map.copyOf(byPreparedName);
+        this.groups = ImmutableCopy.ofMap(groups);
+        this.byName = ImmutableCopy.ofMap(byName);
+        this.byPreparedName = ImmutableCopy.ofMap(byPreparedName);
         this.decoys = decoys;
     }
 

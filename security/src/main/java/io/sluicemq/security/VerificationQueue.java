@@ -1,11 +1,11 @@
 package io.sluicemq.security;
 
+import io.sluicemq.base.MixedKeyMap;
 import io.sluicemq.base.resource.Resource;
 import io.sluicemq.base.resource.ResourceLedger;
 import io.sluicemq.base.resource.Share;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
-import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
@@ -36,7 +36,7 @@ final class VerificationQueue {
     private final IntSupplier concurrency;
     private final Executor threads;
     /** The jobs that are queued or running, by their key. */
-    private final Map<Object, Job> jobs = new HashMap<>();
+    private final Map<Object, Job> jobs = new MixedKeyMap<>();
     /** The queued jobs by source address and user name, each in the order of their turns. */
     private final SequencedMap<String, SequencedMap<String, Queue<Job>>> turns = new LinkedHashMap<>();
     private int running;

@@ -1,5 +1,6 @@
 package io.sluicemq.selector;
 
+import io.sluicemq.base.ImmutableCopy;
 import io.sluicemq.selector.ComparisonExpression.Operator;
 import io.sluicemq.selector.SelectorExpression.Type;
 import io.sluicemq.selector.SelectorToken.Kind;
@@ -185,7 +186,7 @@ final class SelectorParser {
             strings.add(takeString());
         }
         takeSymbol(")");
-        return new InExpression(identifier, negated, Set.copyOf(strings));
+        return new InExpression(identifier, negated, ImmutableCopy.ofSet(strings));
     }
 
     private SelectorExpression like(IdentifierExpression identifier, boolean negated) throws InvalidSelectorException {

@@ -4,6 +4,7 @@ import io.sluicemq.api.admin.BrokerEvent;
 import io.sluicemq.api.blocking.BlockingEpisode;
 import io.sluicemq.api.blocking.BlockingEpisodes;
 import io.sluicemq.api.blocking.BlockingEpisodes.Eviction;
+import io.sluicemq.base.MixedKeyMap;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.HashMap;
@@ -58,7 +59,7 @@ record ActivityDocument(BlockingEpisodes blocking, List<Event> events) {
 
     /** Returns the first item of each group, then the second of each, and so on, so that no group displaces another. */
     private static <T> List<T> inTurns(List<T> items, Function<T, Object> group) {
-        Map<Object, Integer> counts = new HashMap<>();
+        Map<Object, Integer> counts = new MixedKeyMap<>();
         List<Map.Entry<Integer, T>> ranked = new ArrayList<>();
         items.forEach(each -> ranked.add(Map.entry(counts.merge(group.apply(each), 1, Integer::sum), each)));
         return ranked.stream().sorted(Map.Entry.comparingByKey()).map(Map.Entry::getValue).toList();

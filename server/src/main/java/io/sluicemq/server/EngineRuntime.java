@@ -6,6 +6,7 @@ import io.sluicemq.api.auth.Authenticator;
 import io.sluicemq.api.link.LinkConfig;
 import io.sluicemq.api.shard.ShardDirectory;
 import io.sluicemq.api.transport.Protocol;
+import io.sluicemq.base.ImmutableCopy;
 import io.sluicemq.base.LogEvent;
 import io.sluicemq.base.TaskFailureHandler;
 import io.sluicemq.bridge.LinkEngine;
@@ -296,7 +297,7 @@ final class EngineRuntime {
     /** Adds missing virtual hosts and applies their limits. Returns the hosts whose size limits need a restart. */
     List<String> applyVirtualHosts(ServerConfig config) {
         virtualHosts.addAll(config.virtualHosts());
-        virtualHosts.retainAll(Set.copyOf(config.virtualHosts()));
+        virtualHosts.retainAll(ImmutableCopy.ofSet(config.virtualHosts()));
         if (shards == null) { // a shard creates only those that the catalog places on it
             config.virtualHosts().forEach(name -> addVirtualHost(name, config));
         }

@@ -2,6 +2,7 @@ package io.sluicemq.server;
 
 import io.sluicemq.api.link.LinkConfig;
 import io.sluicemq.api.link.LinkTlsConfig;
+import io.sluicemq.base.ImmutableCopy;
 import io.sluicemq.base.option.ConfigLocation;
 import io.sluicemq.base.option.ConfigProblem;
 import io.sluicemq.base.option.ConfigSection;
@@ -98,7 +99,7 @@ record ReloadableConfig(@Nullable Path file, ConfigLocation location, List<Confi
             }
             identityProviders.forEach(provider -> TlsFiles.expiry(List.of(), provider.trusted())
                     .ifPresent(expiry -> all.put(provider.name(), expiry)));
-            return Map.copyOf(all);
+            return ImmutableCopy.ofMap(all);
         }
     }
 
@@ -175,7 +176,7 @@ record ReloadableConfig(@Nullable Path file, ConfigLocation location, List<Confi
         read(HTTP, config.http().tls(), settings.section(HttpConfigKeys.HTTP), HttpConfigKeys.HTTP_TLS,
                 HttpConfigKeys.HTTP.key() + "." + HttpConfigKeys.HTTP_TLS.key(), read, problems);
         ConfigException.throwIfAny(problems);
-        return Map.copyOf(read);
+        return ImmutableCopy.ofMap(read);
     }
 
     /** @param tls null for plain TCP */

@@ -1,5 +1,6 @@
 package io.sluicemq.server;
 
+import io.sluicemq.base.ImmutableCopy;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
@@ -25,6 +26,6 @@ public record ServeOptions(
         String configured = environment.getOrDefault(CONFIG_VARIABLE, "");
         config = config == null && !configured.isEmpty() ? Path.of(configured) : config;
         set = List.copyOf(set);
-        environment = Map.copyOf(environment);
+        environment = ImmutableCopy.ofMap(environment);
     }
 }

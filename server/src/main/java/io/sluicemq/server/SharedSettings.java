@@ -7,6 +7,7 @@ import io.sluicemq.api.admin.VirtualHostMetadata;
 import io.sluicemq.api.link.LinkConfig;
 import io.sluicemq.api.shard.Placement;
 import io.sluicemq.api.shard.ShardUnavailableException;
+import io.sluicemq.base.ImmutableCopy;
 import io.sluicemq.base.LogEvent;
 import io.sluicemq.base.option.ConfigLocation;
 import io.sluicemq.base.option.ConfigProblem;
@@ -200,7 +201,7 @@ final class SharedSettings {
     }
 
     private void warnOfDiscardedAccounts(List<String> own) {
-        Set<String> kept = Set.copyOf(runtime.users().storedAccounts());
+        Set<String> kept = ImmutableCopy.ofSet(runtime.users().storedAccounts());
         List<String> discarded = own.stream().filter(each -> !kept.contains(each)).toList();
         if (!discarded.isEmpty()) {
             LogEvent.LOCAL_USERS_DISCARDED.log(LOG, "The replicated users replace this node's own; discarded {}",
@@ -231,7 +232,7 @@ final class SharedSettings {
 
     private boolean isInEffect(Catalog catalog) {
         return catalog.settings().equals(catalogSettings)
-                && Set.copyOf(effectiveConfig().virtualHosts()).containsAll(catalog.placements().keySet());
+                && ImmutableCopy.ofSet(effectiveConfig().virtualHosts()).containsAll(catalog.placements().keySet());
     }
 
     private void load(Catalog catalog) {

@@ -1,5 +1,6 @@
 package io.sluicemq.api.admin;
 
+import io.sluicemq.base.ImmutableCopy;
 import java.util.List;
 import java.util.Map;
 
@@ -13,6 +14,6 @@ public record BackpressureView(List<AddressView> addresses, Map<String, Integer>
 
     public BackpressureView {
         addresses = List.copyOf(addresses);
-        omitted = Map.copyOf(omitted);
+        omitted = ImmutableCopy.ofMap(omitted);
     }
 }

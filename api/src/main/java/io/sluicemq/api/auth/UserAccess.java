@@ -3,6 +3,7 @@ package io.sluicemq.api.auth;
 import io.sluicemq.api.users.AdminRole;
 import io.sluicemq.api.users.UserLimit;
 import io.sluicemq.api.users.UserLimits;
+import io.sluicemq.base.ImmutableCopy;
 import java.util.Comparator;
 import java.util.HashMap;
 import java.util.Map;
@@ -28,7 +29,7 @@ public record UserAccess(
     public static final UserAccess NONE = new UserAccess(Map.of(), null);
 
     public UserAccess {
-        byVirtualHost = Map.copyOf(byVirtualHost);
+        byVirtualHost = ImmutableCopy.ofMap(byVirtualHost);
     }
 
     public UserAccess(Map<String, VirtualHostPermissions> byVirtualHost, @Nullable VirtualHostPermissions fallback) {

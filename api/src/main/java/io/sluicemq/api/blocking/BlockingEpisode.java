@@ -1,5 +1,6 @@
 package io.sluicemq.api.blocking;
 
+import io.sluicemq.base.KeyOrder;
 import java.util.List;
 
 /**
@@ -35,10 +36,16 @@ public record BlockingEpisode(
      * @param queue for a link, its local queue, if it has one; otherwise empty
      * @param peer for a link, its direction and peer, such as {@code to amqp://dc2:5672}; otherwise empty
      */
-    public record Subject(String virtualHost, String kind, String name, String queue, String peer) {
+    public record Subject(String virtualHost, String kind, String name, String queue, String peer)
+            implements Comparable<Subject> {
 
         public Subject(String virtualHost, String kind, String name) {
             this(virtualHost, kind, name, "", "");
+        }
+
+        @Override
+        public int compareTo(Subject other) {
+            return KeyOrder.compareComponents(this, other);
         }
     }
 

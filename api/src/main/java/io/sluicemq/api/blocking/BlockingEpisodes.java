@@ -1,5 +1,6 @@
 package io.sluicemq.api.blocking;
 
+import io.sluicemq.base.MixedKeyMap;
 import java.util.List;
 import java.util.Set;
 import java.util.stream.Collectors;
@@ -26,7 +27,8 @@ public record BlockingEpisodes(long sinceMillis, List<BlockingEpisode> episodes,
      * node's episodes both have them, and this list's version is kept.
      */
     public BlockingEpisodes plus(BlockingEpisodes other) {
-        Set<List<Object>> known = episodes.stream().map(BlockingEpisodes::identity).collect(Collectors.toSet());
+        Set<List<Object>> known =
+                episodes.stream().map(BlockingEpisodes::identity).collect(Collectors.toCollection(MixedKeyMap::newSet));
         return new BlockingEpisodes(
                 sinceMillis == 0 ? other.sinceMillis : Math.min(sinceMillis, other.sinceMillis),
                 Stream.concat(

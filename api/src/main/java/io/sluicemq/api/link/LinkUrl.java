@@ -1,12 +1,13 @@
 package io.sluicemq.api.link;
 
+import io.sluicemq.base.KeyOrder;
 import io.sluicemq.base.option.HostPort;
 import java.util.Optional;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
 /** The address of another broker. An IPv6 {@code host} has no brackets. */
-public record LinkUrl(boolean tls, String host, int port) {
+public record LinkUrl(boolean tls, String host, int port) implements Comparable<LinkUrl> {
 
     // java.net.URI rejects underscores, which container names often contain.
     private static final Pattern URL =
@@ -28,5 +29,10 @@ public record LinkUrl(boolean tls, String host, int port) {
     @Override
     public String toString() {
         return (tls ? "amqps://" : "amqp://") + new HostPort(host, port);
+    }
+
+    @Override
+    public int compareTo(LinkUrl other) {
+        return KeyOrder.compareComponents(this, other);
     }
 }

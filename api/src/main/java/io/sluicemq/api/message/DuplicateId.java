@@ -4,6 +4,7 @@ import io.sluicemq.api.value.Binary;
 import io.sluicemq.api.value.LongString;
 import io.sluicemq.api.value.Symbol;
 import io.sluicemq.base.CryptoFunctions;
+import io.sluicemq.base.KeyOrder;
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
 import java.util.UUID;
@@ -15,7 +16,7 @@ import org.jspecify.annotations.Nullable;
  *
  * @param scope selects the window of recent IDs; odd for a producer's sequence, even for an application's ID
  */
-public record DuplicateId(long scope, long high, long low) {
+public record DuplicateId(long scope, long high, long low) implements Comparable<DuplicateId> {
     /** The message header in which applications set the ID, as in ActiveMQ Artemis. */
     public static final String HEADER = "_AMQ_DUPL_ID";
 
@@ -92,5 +93,10 @@ public record DuplicateId(long scope, long high, long low) {
     /** Returns the hash that {@link #within} stored. */
     public int virtualHostHash() {
         return (int) (high >> 32);
+    }
+
+    @Override
+    public int compareTo(DuplicateId other) {
+        return KeyOrder.compareComponents(this, other);
     }
 }

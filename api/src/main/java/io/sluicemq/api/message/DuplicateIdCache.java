@@ -10,6 +10,7 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.SplittableRandom;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
@@ -33,6 +34,9 @@ public final class DuplicateIdCache {
     private static final int CLASS_LEVELS = 4;
     private static final int FNV_PRIME = 0x01000193;
     private static final int MIN_TABLE_SIZE = 16;
+
+    /** A client can choose the key of a scope, but must not be able to choose its slot. Nothing iterates over the table. */
+    private static final long SLOT_MULTIPLIER = new SplittableRandom().nextLong() | 1;
 
     /** Topics often have a single ID, so a scope stores its oldest ID in its own fields. */
     private static final class Scope {
@@ -302,7 +306,7 @@ public final class DuplicateIdCache {
     // ---- the hash table, whose entries are the scopes themselves
 
     private int slotOf(long key) {
-        return (int) ((key * 0x9E3779B97F4A7C15L) >>> 32) & (table.length - 1);
+        return (int) ((key * SLOT_MULTIPLIER) >>> (Long.SIZE - Integer.numberOfTrailingZeros(table.length)));
     }
 
     private @Nullable Scope find(long key) {

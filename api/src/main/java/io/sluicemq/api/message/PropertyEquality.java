@@ -1,5 +1,6 @@
 package io.sluicemq.api.message;
 
+import io.sluicemq.base.KeyOrder;
 import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
@@ -10,7 +11,7 @@ import org.jspecify.annotations.Nullable;
  *
  * @param key a String or Double
  */
-public record PropertyEquality(String identifier, Object key) {
+public record PropertyEquality(String identifier, Object key) implements Comparable<PropertyEquality> {
 
     public static final String MESSAGE_ID = "JMSMessageID";
     public static final String CORRELATION_ID = "JMSCorrelationID";
@@ -47,5 +48,10 @@ public record PropertyEquality(String identifier, Object key) {
             return Long.valueOf(text);
         }
         return DECIMAL.matcher(text).matches() ? Double.valueOf(text) : value;
+    }
+
+    @Override
+    public int compareTo(PropertyEquality other) {
+        return KeyOrder.compareComponents(this, other);
     }
 }

@@ -1,5 +1,6 @@
 package io.sluicemq.api.session;
 
+import io.sluicemq.base.KeyOrder;
 import java.util.HexFormat;
 
 /**
@@ -9,7 +10,7 @@ import java.util.HexFormat;
  * @param globalHex the global transaction ID, in lower case
  * @param branchHex the branch qualifier, in lower case
  */
-public record XaId(int format, String globalHex, String branchHex) {
+public record XaId(int format, String globalHex, String branchHex) implements Comparable<XaId> {
 
     /** The most that AMQP 0-10 can encode. XA allows 64 bytes, but some transaction managers use more. */
     public static final int MAX_PART_BYTES = 255;
@@ -49,5 +50,10 @@ public record XaId(int format, String globalHex, String branchHex) {
     @Override
     public String toString() {
         return Integer.toHexString(format) + "-" + globalHex + "-" + branchHex;
+    }
+
+    @Override
+    public int compareTo(XaId other) {
+        return KeyOrder.compareComponents(this, other);
     }
 }

@@ -2,6 +2,7 @@ package io.sluicemq.api.topology;
 
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.Callback;
+import io.sluicemq.base.KeyOrder;
 import io.sluicemq.base.LoopOwned;
 import java.util.HashMap;
 import java.util.List;
@@ -216,7 +217,12 @@ public interface TopologyOperations {
     /** A binding from the exchange {@code source} to a queue or, if {@code toExchange}, to an exchange. */
     record BindingSpec(
             String source, String destination, boolean toExchange, String routingKey,
-            Map<String, @Nullable Object> arguments) {}
+            Map<String, @Nullable Object> arguments) implements Comparable<BindingSpec> {
+        @Override
+        public int compareTo(BindingSpec other) {
+            return KeyOrder.compareComponents(this, other);
+        }
+    }
 
     /** The result of {@link TopologyOperations#isBound}. */
     enum BindingStatus {

@@ -1,5 +1,6 @@
 package io.sluicemq.api.users;
 
+import io.sluicemq.base.ImmutableCopy;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -21,7 +22,7 @@ public record UserChange(
         @Nullable List<String> tags, @Nullable List<String> groups) {
 
     public UserChange {
-        limits = Map.copyOf(limits);
+        limits = ImmutableCopy.ofMap(limits);
     }
 
     public UserChange(@Nullable Optional<String> password, @Nullable Optional<AdminRole> role,

@@ -1,5 +1,6 @@
 package io.sluicemq.api.value;
 
+import io.sluicemq.base.MixedKeyMap;
 import java.math.BigDecimal;
 import java.nio.charset.StandardCharsets;
 import java.time.Instant;
@@ -32,7 +33,7 @@ public final class FieldValueConverter {
                 yield converted;
             }
             case Map<?, ?> map -> {
-                Map<@Nullable Object, @Nullable Object> converted = new LinkedHashMap<>();
+                Map<@Nullable Object, @Nullable Object> converted = new MixedKeyMap<>();
                 map.forEach((key, element) -> converted.put(key, toPortable(element)));
                 yield converted;
             }

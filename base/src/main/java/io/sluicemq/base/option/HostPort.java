@@ -1,12 +1,14 @@
 package io.sluicemq.base.option;
 
+import io.sluicemq.base.KeyOrder;
+
 /**
  * A host name or IP address, and a TCP port.
  *
  * @param host without the brackets around an IPv6 address
  * @param port from 0 to 65535; 0 makes a listener choose a free port
  */
-public record HostPort(String host, int port) {
+public record HostPort(String host, int port) implements Comparable<HostPort> {
 
     private static final int MAX_PORT = 65535;
 
@@ -40,5 +42,10 @@ public record HostPort(String host, int port) {
     @Override
     public String toString() {
         return (host.contains(":") ? "[" + host + "]" : host) + ":" + port;
+    }
+
+    @Override
+    public int compareTo(HostPort other) {
+        return KeyOrder.compareComponents(this, other);
     }
 }

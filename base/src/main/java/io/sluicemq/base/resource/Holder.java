@@ -1,5 +1,6 @@
 package io.sluicemq.base.resource;
 
+import io.sluicemq.base.KeyOrder;
 import java.net.InetAddress;
 import java.util.HexFormat;
 import java.util.Locale;
@@ -12,7 +13,7 @@ import org.jspecify.annotations.Nullable;
  * <p>A client can create any number of applications, addresses and connections, so they belong below a user or a
  * source address.
  */
-public record Holder(@Nullable Holder parent, Kind kind, String name) {
+public record Holder(@Nullable Holder parent, Kind kind, String name) implements Comparable<Holder> {
 
     public enum Kind {
         VIRTUAL_HOST, SOURCE_ADDRESS, USER, APPLICATION, ADDRESS, CONNECTION;
@@ -99,5 +100,10 @@ public record Holder(@Nullable Holder parent, Kind kind, String name) {
             case SOURCE_ADDRESS -> " at ";
             case USER, APPLICATION, ADDRESS, CONNECTION -> " of ";
         } + parent;
+    }
+
+    @Override
+    public int compareTo(Holder other) {
+        return KeyOrder.compareComponents(this, other);
     }
 }

@@ -1,5 +1,6 @@
 package io.sluicemq.base.resource;
 
+import io.sluicemq.base.KeyOrder;
 import io.sluicemq.base.resource.ResourceUsage.HolderUsage;
 import java.util.ArrayList;
 import java.util.Comparator;
@@ -24,7 +25,12 @@ public final class ResourceLedger {
 
     private record Request(Holder holder, long amount) {}
 
-    private record ReportGroup(@Nullable String virtualHost, Holder.Kind kind) {}
+    private record ReportGroup(@Nullable String virtualHost, Holder.Kind kind) implements Comparable<ReportGroup> {
+        @Override
+        public int compareTo(ReportGroup other) {
+            return KeyOrder.compareComponents(this, other);
+        }
+    }
 
     private static final class Entry {
 

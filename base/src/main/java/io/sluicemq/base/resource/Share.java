@@ -1,9 +1,10 @@
 package io.sluicemq.base.resource;
 
+import io.sluicemq.base.KeyOrder;
 import java.util.Objects;
 
 /** One holder's access to a {@link ResourceLedger}. It has no state of its own, and needs no closing. Thread-safe. */
-public record Share(ResourceLedger ledger, Holder holder) {
+public record Share(ResourceLedger ledger, Holder holder) implements Comparable<Share> {
 
     public Share user(String user) {
         return new Share(ledger, holder.user(user));
@@ -82,5 +83,10 @@ public record Share(ResourceLedger ledger, Holder holder) {
 
     public void release(long amount) {
         ledger.adjust(holder, -amount);
+    }
+
+    @Override
+    public int compareTo(Share other) {
+        return KeyOrder.compareComponents(this, other);
     }
 }

@@ -7,6 +7,7 @@ import io.sluicemq.api.admin.AddressView.QueueUsage;
 import io.sluicemq.api.admin.BackpressureView;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.topology.QueueKind;
+import io.sluicemq.base.KeyOrder;
 import io.sluicemq.base.Loop;
 import io.sluicemq.broker.eventloop.BatchedLoopQuery;
 import io.sluicemq.broker.eventloop.LoopContext;
@@ -52,10 +53,15 @@ public record AddressStateCollector(
     /** At this fraction of a limit, most messages no longer fit. */
     private static final double FULL_RATIO = 0.95;
 
-    private record QueueSample(Queue queue, List<ConsumerSample> consumers) {
+    private record QueueSample(Queue queue, List<ConsumerSample> consumers) implements Comparable<QueueSample> {
 
         static QueueSample of(Queue queue) {
             return new QueueSample(queue, queue.gauges().consumers());
+        }
+
+        @Override
+        public int compareTo(QueueSample other) {
+            return KeyOrder.compareComponents(this, other);
         }
     }
 

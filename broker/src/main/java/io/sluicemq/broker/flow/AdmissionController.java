@@ -14,6 +14,7 @@ import io.sluicemq.api.topology.QueueKind;
 import io.sluicemq.base.Histogram;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
+import io.sluicemq.base.MixedKeyMap;
 import io.sluicemq.broker.eventloop.QueueProxy;
 import io.sluicemq.broker.eventloop.RoutingResult;
 import io.sluicemq.broker.flow.AdmissionRequest.Stage;
@@ -28,7 +29,6 @@ import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.Collection;
-import java.util.LinkedHashMap;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
@@ -66,7 +66,7 @@ public final class AdmissionController {
     private final ConnectionIdentity client;
     private final boolean internal;
     /** The line. The key is the ordering scope: a producer, a transaction or a dead-letter source queue. */
-    private final Map<Object, ProducerWaitQueue> waitQueues = new LinkedHashMap<>(0);
+    private final Map<Object, ProducerWaitQueue> waitQueues = new MixedKeyMap<>();
     /** The waits of the requests without a predecessor. */
     private final Set<BlockedRequest> heads = new LinkedHashSet<>(0);
 

@@ -4,6 +4,7 @@ import static java.util.Objects.requireNonNull;
 
 import io.sluicemq.api.session.Wait;
 import io.sluicemq.base.LoopOwned;
+import io.sluicemq.base.MixedKeyMap;
 import io.sluicemq.broker.eventloop.QueueProxy;
 import io.sluicemq.broker.resource.capacity.CapacityAccount;
 import java.util.AbstractCollection;
@@ -11,7 +12,6 @@ import java.util.ArrayDeque;
 import java.util.Arrays;
 import java.util.Collection;
 import java.util.Collections;
-import java.util.HashMap;
 import java.util.Iterator;
 import java.util.LinkedHashSet;
 import java.util.List;
@@ -37,7 +37,7 @@ final class ProducerWaitQueue extends AbstractCollection<AdmissionRequest> {
 
     private final Object producer;
     private final Set<Run> runs = new LinkedHashSet<>(2);
-    private final Map<Object, ArrayDeque<Run>> byKey = new HashMap<>(2);
+    private final Map<Object, ArrayDeque<Run>> byKey = new MixedKeyMap<>();
     private int size;
     /** When the first request that blocks the producer arrived; empty while there has been none. */
     private OptionalLong blockedSinceNanos = OptionalLong.empty();

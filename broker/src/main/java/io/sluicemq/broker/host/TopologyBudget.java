@@ -3,13 +3,13 @@ package io.sluicemq.broker.host;
 import io.sluicemq.api.BrokerError.Kind;
 import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
 import io.sluicemq.base.LoopOwned;
+import io.sluicemq.base.MixedKeyMap;
 import io.sluicemq.base.resource.Holder;
 import io.sluicemq.base.resource.Share;
 import io.sluicemq.broker.routing.Binding;
 import io.sluicemq.broker.routing.HeapSizeEstimator;
 import io.sluicemq.broker.routing.RoutingTable;
 import io.sluicemq.broker.settings.options.QueueOptions;
-import java.util.HashMap;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
@@ -31,7 +31,7 @@ final class TopologyBudget {
     private static final long PRIORITY_LEVEL_BYTES = 128;
 
     private final Share memory;
-    private final Map<Object, Charge> charges = new HashMap<>();
+    private final Map<Object, Charge> charges = new MixedKeyMap<>();
 
     TopologyBudget(Share memory) {
         this.memory = memory;

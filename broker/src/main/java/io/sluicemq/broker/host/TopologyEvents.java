@@ -65,7 +65,7 @@ public record TopologyEvents(VirtualHost host) implements TopologyListener {
         } else if (binding.source().equals(AddressOperations.TOPIC_EXCHANGE)
                 && host.table().address(binding.routingKey()) instanceof Address<QueueProxy> topic
                 && !topic.declaredTypes().contains(RoutingType.MULTICAST) && topic.multicastQueues().size() == 1
-                && topic.multicastQueues().head().spec().name().equals(binding.destination())) {
+                && topic.multicastQueues().toList().getFirst().spec().name().equals(binding.destination())) {
             emit(Kind.TOPIC_CREATED, topic.name(), false);
         }
     }

@@ -38,13 +38,13 @@ import io.sluicemq.broker.routing.MessageHeaderSupplier;
 import io.sluicemq.broker.routing.RoutingRules;
 import io.sluicemq.broker.routing.RoutingTable;
 import io.sluicemq.broker.routing.TargetQueueSet;
+import io.sluicemq.broker.routing.collection.PersistentMap;
 import io.sluicemq.broker.settings.AddressLimits;
 import io.sluicemq.broker.settings.AddressSettings;
 import io.sluicemq.broker.settings.DeferralQueue;
 import io.sluicemq.broker.settings.VirtualHostPolicies;
 import io.sluicemq.broker.settings.config.BrokerConfig;
 import io.sluicemq.broker.transaction.XaBranchRegistry;
-import io.vavr.collection.HashMap;
 import java.nio.charset.StandardCharsets;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
@@ -60,6 +60,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.function.Consumer;
 import java.util.function.Function;
 import java.util.function.Supplier;
+import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
@@ -109,7 +110,8 @@ public final class VirtualHost implements RoutingView {
     private final SnapshotRef<AddressSettings> settings;
     private final SlowConsumerSettingsUpdater slowConsumerSettings;
     /** A persistent map, so that declaring an exchange does not copy the others. */
-    private final SnapshotRef<HashMap<String, CapacityAccount>> exchangeAccounts = new SnapshotRef<>(HashMap.empty());
+    private final SnapshotRef<PersistentMap<String, CapacityAccount>> exchangeAccounts =
+            new SnapshotRef<>(PersistentMap.empty());
     /** Deleted exchanges whose accounts were still in use. */
     private final Set<String> deletedExchanges = new HashSet<>();
 
@@ -522,13 +524,13 @@ public final class VirtualHost implements RoutingView {
 
     /** Returns the exchange's account, or null if it is unlimited. */
     public @Nullable CapacityAccount exchangeAccount(String exchange) {
-        HashMap<String, CapacityAccount> accounts = exchangeAccounts.get();
-        CapacityAccount found = accounts.isEmpty() ? null : accounts.getOrElse(exchange, null);
+        PersistentMap<String, CapacityAccount> accounts = exchangeAccounts.get();
+        CapacityAccount found = accounts.isEmpty() ? null : accounts.get(exchange);
         return found == null || !found.limits().hasLimit() ? null : found;
     }
 
     public Map<String, CapacityAccount> exchangeAccounts() {
-        return exchangeAccounts.get().toJavaMap();
+        return exchangeAccounts.get().stream().collect(Collectors.toMap(Map.Entry::getKey, Map.Entry::getValue));
     }
 
     /** The names of the queues that subscribe to the topic or are bound directly to the exchange. */
@@ -559,7 +561,7 @@ public final class VirtualHost implements RoutingView {
             return; // the default exchange's addresses are the queues
         }
         AddressLimits limits = settings.get().exchangeLimitsOf(exchange);
-        CapacityAccount existing = exchangeAccounts.get().getOrElse(exchange, null);
+        CapacityAccount existing = exchangeAccounts.get().get(exchange);
         if (existing != null) {
             existing.limits(limits);
         } else if (limits.hasLimit()) {
@@ -573,7 +575,7 @@ public final class VirtualHost implements RoutingView {
     void pruneExchangeAccounts(List<Exchange<QueueProxy>> deleted) {
         deleted.forEach(exchange -> deletedExchanges.add(exchange.name()));
         deletedExchanges.removeIf(exchange -> {
-            CapacityAccount left = exchangeAccounts.get().getOrElse(exchange, null);
+            CapacityAccount left = exchangeAccounts.get().get(exchange);
             if (left == null || table.get().exchange(exchange) != null) {
                 return true;
             }
@@ -655,7 +657,7 @@ public final class VirtualHost implements RoutingView {
         topicAccounts.settings(next);
         addressRates.settings(next);
         table.get().exchanges().forEach(exchange -> updateExchangeAccount(exchange.name()));
-        exchangeAccounts.get().keySet().forEach(this::updateExchangeAccount); // includes deleted exchanges
+        exchangeAccounts.get().keys().forEach(this::updateExchangeAccount); // includes deleted exchanges
         slowConsumerSettings.settings(next, table.get());
         if (deadLetterQueues.isAnyMissing()) {
             deadLetterQueues.createAll();

@@ -1,5 +1,6 @@
 package io.sluicemq.broker.recovery;
 
+import io.sluicemq.base.KeyOrder;
 import io.sluicemq.broker.journal.TopologyRecord;
 import io.sluicemq.broker.journal.TopologyRecord.Bound;
 import io.sluicemq.broker.journal.TopologyRecord.ExchangeDeclared;
@@ -14,7 +15,13 @@ import org.jspecify.annotations.Nullable;
 public final class RecoveredVirtualHost {
 
     private record BindingKey(
-            String source, String destination, boolean toExchange, String routingKey, RoutingArguments arguments) {}
+            String source, String destination, boolean toExchange, String routingKey, RoutingArguments arguments)
+            implements Comparable<BindingKey> {
+        @Override
+        public int compareTo(BindingKey other) {
+            return KeyOrder.compareComponents(this, other);
+        }
+    }
 
     /** @param queueId the queue that had the destination's name when the binding was made, or 0 */
     private record RecoveredBinding(Bound record, long queueId) {}

@@ -3,7 +3,8 @@ package io.sluicemq.broker.routing;
 import io.sluicemq.api.topology.AddressSpec;
 import io.sluicemq.api.topology.RoutingType;
 import io.sluicemq.base.ConcurrentCounter;
-import io.vavr.collection.HashSet;
+import io.sluicemq.base.ImmutableCopy;
+import io.sluicemq.broker.routing.collection.PersistentSet;
 import java.util.List;
 import java.util.Set;
 import java.util.function.Predicate;
@@ -25,11 +26,11 @@ public record Address<Q>(
         String name,
         Set<RoutingType> declaredTypes,
         List<Q> anycastQueues,
-        HashSet<Q> multicastQueues,
+        PersistentSet<Q> multicastQueues,
         ConcurrentCounter turn) {
 
     static <Q> Address<Q> empty(String name) {
-        return new Address<>(name, Set.of(), List.of(), HashSet.empty(), new ConcurrentCounter());
+        return new Address<>(name, Set.of(), List.of(), PersistentSet.empty(), new ConcurrentCounter());
     }
 
     public boolean isDeclared() {
@@ -47,7 +48,7 @@ public record Address<Q>(
     }
 
     public Stream<Q> queues() {
-        return Stream.concat(anycastQueues.stream(), multicastQueues.toJavaStream());
+        return Stream.concat(anycastQueues.stream(), multicastQueues.stream());
     }
 
     /** Returns a declaration with all the types that the address {@link #supports}. */
@@ -73,14 +74,14 @@ public record Address<Q>(
     }
 
     Address<Q> withTypes(Set<RoutingType> types) {
-        return new Address<>(name, Set.copyOf(types), anycastQueues, multicastQueues, turn);
+        return new Address<>(name, ImmutableCopy.ofSet(types), anycastQueues, multicastQueues, turn);
     }
 
     Address<Q> withAnycast(Stream<Q> queues) {
         return new Address<>(name, declaredTypes, queues.toList(), multicastQueues, turn);
     }
 
-    Address<Q> withMulticast(HashSet<Q> queues) {
+    Address<Q> withMulticast(PersistentSet<Q> queues) {
         return new Address<>(name, declaredTypes, anycastQueues, queues, turn);
     }
 }

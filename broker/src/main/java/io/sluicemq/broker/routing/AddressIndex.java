@@ -6,7 +6,7 @@ import io.sluicemq.api.topology.AddressOperations;
 import io.sluicemq.api.topology.QueueKind;
 import io.sluicemq.api.topology.RoutingType;
 import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
-import io.vavr.collection.HashMap;
+import io.sluicemq.broker.routing.collection.PersistentMap;
 import java.util.Comparator;
 import java.util.Set;
 import java.util.function.UnaryOperator;
@@ -19,10 +19,10 @@ import org.jspecify.annotations.Nullable;
  *
  * @param anycastMembers the number of anycast queues in the entries
  */
-record AddressIndex<Q>(HashMap<String, Address<Q>> byName, int anycastMembers) {
+record AddressIndex<Q>(PersistentMap<String, Address<Q>> byName, int anycastMembers) {
 
     static <Q> AddressIndex<Q> empty() {
-        return new AddressIndex<>(HashMap.empty(), 0);
+        return new AddressIndex<>(PersistentMap.empty(), 0);
     }
 
     /** Returns null for a handle without a declaration. */
@@ -46,7 +46,7 @@ record AddressIndex<Q>(HashMap<String, Address<Q>> byName, int anycastMembers) {
     /** @param named the queue with the same name, or null */
     @Nullable
     Address<Q> get(String name, @Nullable Q named) {
-        Address<Q> entry = byName.getOrElse(name, null);
+        Address<Q> entry = byName.get(name);
         if (named == null || specOf(named) instanceof QueueSpec spec
                 && (spec.routingType() == RoutingType.MULTICAST || isAnycastMember(spec))) {
             return entry;
@@ -56,7 +56,7 @@ record AddressIndex<Q>(HashMap<String, Address<Q>> byName, int anycastMembers) {
     }
 
     boolean hasAnycastMembers(String name) {
-        return anycastMembers > 0 && byName.getOrElse(name, null) instanceof Address<Q> entry
+        return anycastMembers > 0 && byName.get(name) instanceof Address<Q> entry
                 && !entry.anycastQueues().isEmpty();
     }
 
@@ -90,7 +90,7 @@ record AddressIndex<Q>(HashMap<String, Address<Q>> byName, int anycastMembers) {
     }
 
     private AddressIndex<Q> updated(String name, int addedMembers, UnaryOperator<Address<Q>> change) {
-        Address<Q> next = change.apply(byName.get(name).getOrElse(() -> Address.empty(name)));
+        Address<Q> next = change.apply(byName.get(name) instanceof Address<Q> known ? known : Address.empty(name));
         return new AddressIndex<>(
                 next.isDeclared() || next.hasQueues() ? byName.put(name, next) : byName.remove(name),
                 anycastMembers + addedMembers);

@@ -1,6 +1,7 @@
 package io.sluicemq.broker.routing;
 
 import io.sluicemq.api.topology.TopologyOperations.BindingSpec;
+import io.sluicemq.base.KeyOrder;
 import java.util.Objects;
 
 /**
@@ -9,7 +10,8 @@ import java.util.Objects;
  * @param routingKey interpreted by the exchange type; may be empty but not null
  * @param arguments the criteria of a headers exchange; a {@link BindingFilter} for any type
  */
-public record Binding(String source, Kind kind, String destination, String routingKey, RoutingArguments arguments) {
+public record Binding(String source, Kind kind, String destination, String routingKey, RoutingArguments arguments)
+        implements Comparable<Binding> {
 
     /** The type of the destination. */
     public enum Kind {
@@ -47,5 +49,10 @@ public record Binding(String source, Kind kind, String destination, String routi
 
     boolean isFiltered() {
         return kind == Kind.QUEUE && BindingFilter.isRequested(arguments.asMap());
+    }
+
+    @Override
+    public int compareTo(Binding other) {
+        return KeyOrder.compareComponents(this, other);
     }
 }

@@ -1,6 +1,6 @@
 package io.sluicemq.broker.routing;
 
-import io.vavr.collection.HashMap;
+import io.sluicemq.broker.routing.collection.PersistentMap;
 import java.util.Arrays;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
@@ -14,7 +14,8 @@ import org.jspecify.annotations.Nullable;
  * @param header the header to hash instead of the routing key, or null
  * @param property the selector identifier of the property to hash instead of the routing key, or null
  */
-record ConsistentHashIndex<Q>(@Nullable String header, @Nullable String property, HashMap<Binding, Bucket<Q>> buckets)
+record ConsistentHashIndex<Q>(@Nullable String header, @Nullable String property,
+        PersistentMap<Binding, Bucket<Q>> buckets)
         implements BindingIndex<Q> {
 
     private static final String HASH_HEADER = "hash-header";
@@ -29,7 +30,7 @@ record ConsistentHashIndex<Q>(@Nullable String header, @Nullable String property
         return new ConsistentHashIndex<>(
                 arguments.get(HASH_HEADER) instanceof String name ? name : null,
                 arguments.get(HASH_PROPERTY) instanceof String name ? PROPERTIES.get(name) : null,
-                HashMap.empty());
+                PersistentMap.empty());
     }
 
     static @Nullable RoutingTableUpdateError validateExchange(RoutingArguments arguments) {
@@ -81,7 +82,8 @@ record ConsistentHashIndex<Q>(@Nullable String header, @Nullable String property
         long key = hash(value instanceof byte[] bytes ? Arrays.toString(bytes) : String.valueOf(value));
         Bucket<Q> best = null;
         double highest = Double.NEGATIVE_INFINITY;
-        for (Bucket<Q> bucket : (Iterable<Bucket<Q>>) buckets::valuesIterator) {
+        for (Map.Entry<Binding, Bucket<Q>> each : buckets) {
+            Bucket<Q> bucket = each.getValue();
             double uniform = ((mix(key ^ bucket.seed()) >>> 11) + 1) * 0x1p-53;
             double score = StrictMath.log(uniform) / bucket.weight();
             if (score > highest) {

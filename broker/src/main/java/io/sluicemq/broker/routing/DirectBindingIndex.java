@@ -1,7 +1,7 @@
 package io.sluicemq.broker.routing;
 
 import io.sluicemq.api.topology.QueueKind;
-import io.vavr.collection.HashMap;
+import io.sluicemq.broker.routing.collection.PersistentMap;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -9,7 +9,7 @@ import org.jspecify.annotations.Nullable;
  *
  * @param bridges the queues of the bridges that forward every message of the exchange
  */
-record DirectBindingIndex<Q>(HashMap<String, BindingTargets<Q>> byKey, BindingTargets<Q> bridges)
+record DirectBindingIndex<Q>(PersistentMap<String, BindingTargets<Q>> byKey, BindingTargets<Q> bridges)
         implements BindingIndex<Q> {
 
     @Override
@@ -33,7 +33,7 @@ record DirectBindingIndex<Q>(HashMap<String, BindingTargets<Q>> byKey, BindingTa
 
     @Override
     public boolean match(String routingKey, MessageHeaderSupplier headers, TargetQueueSet<Q> out) {
-        BindingTargets<Q> targets = byKey.getOrElse(routingKey, null);
+        BindingTargets<Q> targets = byKey.get(routingKey);
         if (!bridges.isEmpty()) {
             out.addAll(bridges);
         }

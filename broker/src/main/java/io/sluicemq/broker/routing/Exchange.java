@@ -4,7 +4,7 @@ import static java.util.Objects.requireNonNull;
 
 import io.sluicemq.api.message.Message;
 import io.sluicemq.base.StripedCounter;
-import io.vavr.collection.HashSet;
+import io.sluicemq.broker.routing.collection.PersistentSet;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
@@ -13,7 +13,7 @@ public final class Exchange<Q> {
 
     private final ExchangeSpec spec;
     private final StripedCounter published;
-    private final HashSet<Binding> bindings;
+    private final PersistentSet<Binding> bindings;
 
     /** The number of exchange-to-exchange bindings. */
     private final int exchangeBindings;
@@ -27,7 +27,7 @@ public final class Exchange<Q> {
 
     private final Object stamp = new Object();
 
-    private Exchange(ExchangeSpec spec, StripedCounter published, HashSet<Binding> bindings, int exchangeBindings,
+    private Exchange(ExchangeSpec spec, StripedCounter published, PersistentSet<Binding> bindings, int exchangeBindings,
             BindingIndex<Q> index,
             @Nullable BindingIndex<FilteredTarget<Q>> filtered, @Nullable String alternate) {
         this.alternate = alternate;
@@ -40,7 +40,7 @@ public final class Exchange<Q> {
     }
 
     static <Q> Exchange<Q> of(ExchangeSpec spec) {
-        return new Exchange<>(spec, new StripedCounter(), HashSet.empty(), 0, spec.emptyIndex(), null,
+        return new Exchange<>(spec, new StripedCounter(), PersistentSet.empty(), 0, spec.emptyIndex(), null,
                 spec.alternate());
     }
 
@@ -86,14 +86,14 @@ public final class Exchange<Q> {
 
     /** Returns an unordered copy of the outgoing bindings. */
     public List<Binding> bindings() {
-        return bindings.toJavaList();
+        return bindings.toList();
     }
 
     boolean has(Binding binding) {
         return bindings.contains(binding);
     }
 
-    HashSet<Binding> bindingSet() {
+    PersistentSet<Binding> bindingSet() {
         return bindings;
     }
 

@@ -1,6 +1,6 @@
 package io.sluicemq.broker.routing;
 
-import io.vavr.collection.HashMap;
+import io.sluicemq.broker.routing.collection.PersistentMap;
 import org.jspecify.annotations.Nullable;
 
 /** The matching algorithm of an exchange. */
@@ -43,10 +43,10 @@ public enum ExchangeType {
 
     <Q> BindingIndex<Q> emptyIndex(RoutingArguments exchangeArguments) {
         return switch (this) {
-            case DIRECT -> new DirectBindingIndex<>(HashMap.empty(), BindingTargets.none());
+            case DIRECT -> new DirectBindingIndex<>(PersistentMap.empty(), BindingTargets.none());
             case FANOUT -> new FanoutBindingIndex<>(BindingTargets.none());
             case TOPIC -> new TopicBindingIndex<>(TopicTrieNode.empty());
-            case HEADERS -> new HeadersBindingIndex<>(BindingTargets.none(), HashMap.empty());
+            case HEADERS -> new HeadersBindingIndex<>(BindingTargets.none(), PersistentMap.empty());
             case CONSISTENT_HASH -> ConsistentHashIndex.empty(exchangeArguments);
             case DELAYED -> throw new IllegalStateException("a delayed exchange needs a matching type");
         };

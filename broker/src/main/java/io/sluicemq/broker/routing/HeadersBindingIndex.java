@@ -2,7 +2,7 @@ package io.sluicemq.broker.routing;
 
 import static java.util.Objects.requireNonNull;
 
-import io.vavr.collection.HashMap;
+import io.sluicemq.broker.routing.collection.PersistentMap;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
@@ -13,24 +13,25 @@ import org.jspecify.annotations.Nullable;
  * @param always targets of the bindings that match every message
  * @param buckets all other bindings, by header name
  */
-record HeadersBindingIndex<Q>(BindingTargets<Q> always, HashMap<String, Bucket<Q>> buckets) implements BindingIndex<Q> {
+record HeadersBindingIndex<Q>(BindingTargets<Q> always, PersistentMap<String, Bucket<Q>> buckets)
+        implements BindingIndex<Q> {
 
     record Entry<Q>(HeaderCriteria criteria, Binding binding, @Nullable Q queue) {}
 
     /** The candidate bindings for one header, by presence and by normalized value. */
     record Bucket<Q>(
-            HashMap<Binding, Entry<Q>> present, HashMap<Object, HashMap<Binding, Entry<Q>>> byValue) {
+            PersistentMap<Binding, Entry<Q>> present, PersistentMap<Object, PersistentMap<Binding, Entry<Q>>> byValue) {
 
         static <Q> Bucket<Q> empty() {
-            return new Bucket<>(HashMap.empty(), HashMap.empty());
+            return new Bucket<>(PersistentMap.empty(), PersistentMap.empty());
         }
 
         /** A null value selects the presence-only bindings. */
-        HashMap<Binding, Entry<Q>> get(@Nullable Object value) {
-            return value == null ? present : byValue.getOrElse(value, HashMap.empty());
+        PersistentMap<Binding, Entry<Q>> get(@Nullable Object value) {
+            return value == null ? present : byValue.getOrElse(value, PersistentMap.empty());
         }
 
-        Bucket<Q> with(@Nullable Object value, HashMap<Binding, Entry<Q>> entries) {
+        Bucket<Q> with(@Nullable Object value, PersistentMap<Binding, Entry<Q>> entries) {
             if (value == null) {
                 return new Bucket<>(entries, byValue);
             }
@@ -49,7 +50,7 @@ record HeadersBindingIndex<Q>(BindingTargets<Q> always, HashMap<String, Bucket<Q
             return criteria.all() ? new HeadersBindingIndex<>(always.with(binding, queue), buckets) : this;
         }
         Entry<Q> entry = new Entry<>(criteria, binding, queue);
-        HashMap<String, Bucket<Q>> changed = buckets;
+        PersistentMap<String, Bucket<Q>> changed = buckets;
         if (criteria.all()) {
             changed = addedAt(changed, criteria, mostSelective(criteria), entry);
         } else {
@@ -66,7 +67,7 @@ record HeadersBindingIndex<Q>(BindingTargets<Q> always, HashMap<String, Bucket<Q
         if (criteria.size() == 0) {
             return criteria.all() ? new HeadersBindingIndex<>(always.without(binding, queue), buckets) : this;
         }
-        HashMap<String, Bucket<Q>> changed = buckets;
+        PersistentMap<String, Bucket<Q>> changed = buckets;
         for (int i = 0; i < criteria.size(); i++) {
             changed = removedAt(changed, criteria, i, binding);
         }
@@ -86,20 +87,20 @@ record HeadersBindingIndex<Q>(BindingTargets<Q> always, HashMap<String, Bucket<Q
         return least;
     }
 
-    private static <Q> Bucket<Q> bucket(HashMap<String, Bucket<Q>> buckets, String name) {
+    private static <Q> Bucket<Q> bucket(PersistentMap<String, Bucket<Q>> buckets, String name) {
         return buckets.getOrElse(name, Bucket.empty());
     }
 
-    private static <Q> HashMap<String, Bucket<Q>> addedAt(
-            HashMap<String, Bucket<Q>> buckets, HeaderCriteria criteria, int index, Entry<Q> entry) {
+    private static <Q> PersistentMap<String, Bucket<Q>> addedAt(
+            PersistentMap<String, Bucket<Q>> buckets, HeaderCriteria criteria, int index, Entry<Q> entry) {
         Bucket<Q> bucket = bucket(buckets, criteria.name(index));
         Object value = criteria.value(index);
         return buckets.put(
                 criteria.name(index), bucket.with(value, bucket.get(value).put(entry.binding, entry)));
     }
 
-    private static <Q> HashMap<String, Bucket<Q>> removedAt(
-            HashMap<String, Bucket<Q>> buckets, HeaderCriteria criteria, int index, Binding binding) {
+    private static <Q> PersistentMap<String, Bucket<Q>> removedAt(
+            PersistentMap<String, Bucket<Q>> buckets, HeaderCriteria criteria, int index, Binding binding) {
         Bucket<Q> bucket = bucket(buckets, criteria.name(index));
         Object value = criteria.value(index);
         Bucket<Q> rest = bucket.with(value, bucket.get(value).remove(binding));
@@ -121,7 +122,7 @@ record HeadersBindingIndex<Q>(BindingTargets<Q> always, HashMap<String, Bucket<Q
         Map<String, @Nullable Object> headers = source.headers();
         out.charge(TargetQueueSet.STEP_COST * headers.size());
         for (Map.Entry<String, @Nullable Object> header : headers.entrySet()) {
-            Bucket<Q> bucket = buckets.getOrElse(header.getKey(), null);
+            Bucket<Q> bucket = buckets.get(header.getKey());
             if (bucket != null) {
                 matched |= matchEntries(bucket.present, headers, out);
                 Object value = HeaderCriteria.normalize(header.getValue(), out);
@@ -134,9 +135,13 @@ record HeadersBindingIndex<Q>(BindingTargets<Q> always, HashMap<String, Bucket<Q
     }
 
     private static <Q> boolean matchEntries(
-            HashMap<Binding, Entry<Q>> entries, Map<String, @Nullable Object> headers, TargetQueueSet<Q> out) {
+            PersistentMap<Binding, Entry<Q>> entries, Map<String, @Nullable Object> headers, TargetQueueSet<Q> out) {
+        if (entries.isEmpty()) {
+            return false;
+        }
         boolean matched = false;
-        for (Entry<Q> entry : entries.values()) {
+        for (Map.Entry<Binding, Entry<Q>> each : entries) {
+            Entry<Q> entry = each.getValue();
             out.charge(TargetQueueSet.STEP_COST * (entry.criteria.all() ? 1 + entry.criteria.size() : 2));
             if (!entry.criteria.all() || entry.criteria.allMetBy(headers, out)) {
                 matched = true;

@@ -1,6 +1,8 @@
 package io.sluicemq.broker.routing;
 
-import io.vavr.collection.HashMap;
+import static java.util.Objects.requireNonNull;
+
+import io.sluicemq.broker.routing.collection.PersistentMap;
 import java.util.Arrays;
 import org.jspecify.annotations.Nullable;
 
@@ -29,13 +31,13 @@ final class ImmutableMultiset<T> {
     private final Object[][] chunks;
 
     /** Large representation only. */
-    private final HashMap<T, Slot> slots;
+    private final PersistentMap<T, Slot> slots;
 
     private final int size;
 
     private record Slot(int position, int count) {}
 
-    private ImmutableMultiset(Object[] items, int @Nullable [] counts, Object[][] chunks, HashMap<T, Slot> slots,
+    private ImmutableMultiset(Object[] items, int @Nullable [] counts, Object[][] chunks, PersistentMap<T, Slot> slots,
             int size) {
         this.items = items;
         this.counts = counts;
@@ -45,7 +47,7 @@ final class ImmutableMultiset<T> {
     }
 
     private static <T> ImmutableMultiset<T> small(Object[] items, int @Nullable [] counts) {
-        return new ImmutableMultiset<>(items, counts, NO_CHUNKS, HashMap.empty(), items.length);
+        return new ImmutableMultiset<>(items, counts, NO_CHUNKS, PersistentMap.empty(), items.length);
     }
 
     @SuppressWarnings("unchecked") // the instance is empty
@@ -143,7 +145,7 @@ final class ImmutableMultiset<T> {
 
     @SuppressWarnings("unchecked") // items holds only T
     private ImmutableMultiset<T> enlarged() {
-        HashMap<T, Slot> positions = HashMap.empty();
+        PersistentMap<T, Slot> positions = PersistentMap.empty();
         for (int i = 0; i < size; i++) {
             positions = positions.put((T) items[i], new Slot(i, counts == null ? 1 : counts[i]));
         }
@@ -151,7 +153,7 @@ final class ImmutableMultiset<T> {
     }
 
     private ImmutableMultiset<T> withInLarge(T item) {
-        Slot slot = slots.getOrElse(item, null);
+        Slot slot = slots.get(item);
         if (slot != null) {
             return recounted(item, slot, slot.count + 1);
         }
@@ -164,7 +166,7 @@ final class ImmutableMultiset<T> {
     }
 
     private ImmutableMultiset<T> withoutInLarge(T item) {
-        Slot slot = slots.getOrElse(item, null);
+        Slot slot = slots.get(item);
         if (slot == null) {
             return this;
         }
@@ -177,7 +179,7 @@ final class ImmutableMultiset<T> {
         int last = size - 1;
         int lastChunk = last / CHUNK;
         Object[][] fewer = chunks.clone();
-        HashMap<T, Slot> positions = slots.remove(item);
+        PersistentMap<T, Slot> positions = slots.remove(item);
         if (slot.position < last) {
             // The last item fills the gap.
             @SuppressWarnings("unchecked") // chunks holds only T
@@ -185,7 +187,7 @@ final class ImmutableMultiset<T> {
             int chunk = slot.position / CHUNK;
             fewer[chunk] = chunks[chunk].clone();
             fewer[chunk][slot.position % CHUNK] = moved;
-            positions = positions.put(moved, new Slot(slot.position, slots.get(moved).get().count));
+            positions = positions.put(moved, new Slot(slot.position, requireNonNull(slots.get(moved)).count));
         }
         if (last % CHUNK == 0) {
             fewer = Arrays.copyOf(fewer, lastChunk);

@@ -24,8 +24,8 @@ public final class NearestBinding {
             return Optional.empty();
         }
         Stream<Binding> all = source.isDefault()
-                ? table.queueMap().toJavaStream().map(queue -> Binding.toQueue("", queue._1(), queue._1()))
-                : source.bindingSet().toJavaStream();
+                ? table.queueMap().keys().map(queue -> Binding.toQueue("", queue, queue))
+                : source.bindingSet().stream();
         if (source.type() == ExchangeType.HEADERS) {
             return all.min(Comparator.comparingLong((Binding each) -> mismatches(each, headers))
                     .thenComparing(Binding::destination));

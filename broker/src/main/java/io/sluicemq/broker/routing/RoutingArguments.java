@@ -1,5 +1,7 @@
 package io.sluicemq.broker.routing;
 
+import io.sluicemq.base.KeyOrder;
+import io.sluicemq.base.MixedKeyMap;
 import java.math.BigInteger;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
@@ -16,7 +18,7 @@ import org.jspecify.annotations.Nullable;
  * <p>Equality ignores numeric width and string class, and compares containers element by element. Clients in different
  * languages encode the same number differently and would otherwise create duplicate bindings.
  */
-public final class RoutingArguments {
+public final class RoutingArguments implements Comparable<RoutingArguments> {
 
     public static final RoutingArguments NONE = new RoutingArguments(Map.of(), Map.of(), BindingFilter.NONE);
 
@@ -89,7 +91,7 @@ public final class RoutingArguments {
                 yield elements;
             }
             case Map<?, ?> map -> {
-                Map<@Nullable Object, @Nullable Object> entries = HashMap.newHashMap(map.size());
+                Map<@Nullable Object, @Nullable Object> entries = new MixedKeyMap<>();
                 map.forEach((key, element) -> entries.put(normalize(key), normalize(element)));
                 yield entries;
             }
@@ -107,6 +109,11 @@ public final class RoutingArguments {
     public boolean equals(@Nullable Object other) {
         return this == other
                 || other instanceof RoutingArguments that && hash == that.hash && normalized.equals(that.normalized);
+    }
+
+    @Override
+    public int compareTo(RoutingArguments other) {
+        return hash == other.hash ? KeyOrder.compare(normalized, other.normalized) : Integer.compare(hash, other.hash);
     }
 
     @Override

@@ -8,15 +8,15 @@ import io.sluicemq.api.topology.QueueOperation;
 import io.sluicemq.api.topology.RoutingType;
 import io.sluicemq.api.topology.ServiceNames;
 import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
+import io.sluicemq.base.ImmutableCopy;
+import io.sluicemq.broker.routing.collection.PersistentMap;
+import io.sluicemq.broker.routing.collection.PersistentSet;
 import io.vavr.Lazy;
-import io.vavr.Tuple2;
-import io.vavr.collection.HashMap;
-import io.vavr.collection.HashSet;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
-import java.util.Comparator;
 import java.util.Deque;
 import java.util.List;
+import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
 import java.util.stream.IntStream;
@@ -47,16 +47,16 @@ public final class RoutingTable<Q> {
             eventExchange(ServiceNames.EVENT_TOPIC_EXCHANGE));
 
     private static final Set<String> PREDECLARED_NAMES =
-            Set.copyOf(PREDECLARED.stream().map(ExchangeSpec::name).toList());
+            ImmutableCopy.ofSet(PREDECLARED.stream().map(ExchangeSpec::name).toList());
 
-    private final HashMap<String, Exchange<Q>> exchanges;
-    private final HashMap<String, Q> queues;
+    private final PersistentMap<String, Exchange<Q>> exchanges;
+    private final PersistentMap<String, Q> queues;
 
     /** Incoming bindings by queue name. */
-    private final HashMap<String, HashSet<Binding>> toQueues;
+    private final PersistentMap<String, PersistentSet<Binding>> toQueues;
 
     /** Incoming bindings by exchange name. */
-    private final HashMap<String, HashSet<Binding>> toExchanges;
+    private final PersistentMap<String, PersistentSet<Binding>> toExchanges;
     /** Replaced whenever {@link #queues} is. */
     private final Object queuesStamp;
     private final AddressIndex<Q> addresses;
@@ -65,10 +65,10 @@ public final class RoutingTable<Q> {
     private final Lazy<List<Q>> queuesByName = Lazy.of(this::sortQueues);
 
     private RoutingTable(
-            HashMap<String, Exchange<Q>> exchanges,
-            HashMap<String, Q> queues,
-            HashMap<String, HashSet<Binding>> toQueues,
-            HashMap<String, HashSet<Binding>> toExchanges,
+            PersistentMap<String, Exchange<Q>> exchanges,
+            PersistentMap<String, Q> queues,
+            PersistentMap<String, PersistentSet<Binding>> toQueues,
+            PersistentMap<String, PersistentSet<Binding>> toExchanges,
             Object queuesStamp,
             AddressIndex<Q> addresses) {
         this.addresses = addresses;
@@ -79,7 +79,7 @@ public final class RoutingTable<Q> {
         this.queuesStamp = queuesStamp;
     }
 
-    HashMap<String, Q> queueMap() {
+    PersistentMap<String, Q> queueMap() {
         return queues;
     }
 
@@ -89,12 +89,13 @@ public final class RoutingTable<Q> {
 
     /** Returns a table with the default exchange and the predeclared {@code amq.*} exchanges (0-9-1 §3.1.3). */
     public static <Q> RoutingTable<Q> withDefaults() {
-        HashMap<String, Exchange<Q>> exchanges = HashMap.empty();
+        PersistentMap<String, Exchange<Q>> exchanges = PersistentMap.empty();
         for (ExchangeSpec spec : PREDECLARED) {
             exchanges = exchanges.put(spec.name(), Exchange.of(spec));
         }
         return new RoutingTable<>(
-                exchanges, HashMap.empty(), HashMap.empty(), HashMap.empty(), new Object(), AddressIndex.empty());
+                exchanges, PersistentMap.empty(), PersistentMap.empty(), PersistentMap.empty(), new Object(),
+                AddressIndex.empty());
     }
 
     /** Returns a token that identifies this table. */
@@ -104,7 +105,7 @@ public final class RoutingTable<Q> {
 
     /** Returns the named exchange, or null. */
     public @Nullable Exchange<Q> exchange(String name) {
-        return exchanges.getOrElse(name, null);
+        return exchanges.get(name);
     }
 
     /** Returns the type of a binding's source, which must exist. */
@@ -114,7 +115,7 @@ public final class RoutingTable<Q> {
 
     /** Returns the named queue, or null. */
     public @Nullable Q queue(String name) {
-        return queues.getOrElse(name, null);
+        return queues.get(name);
     }
 
     /** Returns the named address, or null if it is not declared and has no queues. */
@@ -124,7 +125,7 @@ public final class RoutingTable<Q> {
 
     /** Returns an unordered copy, without the addresses that consist only of the queue with their name. */
     public List<Address<Q>> addresses() {
-        return addresses.byName().keySet().toJavaStream().map(name -> requireNonNull(address(name))).toList();
+        return addresses.byName().keys().map(name -> requireNonNull(address(name))).toList();
     }
 
     /** Returns whether an address has anycast queues with other names than its own. */
@@ -207,7 +208,7 @@ public final class RoutingTable<Q> {
                 .filter(queue -> AddressIndex.isSubscription(queue)
                         || AddressIndex.specOf(queue) instanceof QueueSpec spec
                                 && spec.kind().has(QueueKind.Rule.SUBSCRIBER)
-                                && toQueues.getOrElse(spec.name(), HashSet.empty())
+                                && toQueues.getOrElse(spec.name(), PersistentSet.empty())
                                         .exists(binding -> binding.source().equals(AddressOperations.TOPIC_EXCHANGE)
                                                 && (binding.routingKey().equals(topic)
                                                         || binding.arguments().equals(RoutingRules.VIRTUAL_TOPIC))))
@@ -217,12 +218,12 @@ public final class RoutingTable<Q> {
     /** Returns an unordered copy, without the event exchanges that have no bindings. */
     public List<Exchange<Q>> exchanges() {
         return exchanges.values().filter(each -> each.bindingCount() > 0 || !ServiceNames.isEventExchange(each.name()))
-                .toJavaList();
+                .toList();
     }
 
     /** Returns an unordered copy. */
     public List<Q> queues() {
-        return queues.values().toJavaList();
+        return queues.values().toList();
     }
 
     /** Sorts once for each table, because monitoring tools list the same queues repeatedly. */
@@ -231,7 +232,7 @@ public final class RoutingTable<Q> {
     }
 
     private List<Q> sortQueues() {
-        return queues.toJavaStream().sorted(Comparator.comparing(Tuple2::_1)).map(Tuple2::_2).toList();
+        return queues.stream().sorted(Map.Entry.comparingByKey()).map(Map.Entry::getValue).toList();
     }
 
     public int exchangeCount() {
@@ -246,11 +247,11 @@ public final class RoutingTable<Q> {
 
     /** Returns an unordered copy, excluding the implicit binding from the default exchange. */
     public List<Binding> bindingsToQueue(String name) {
-        return toQueues.getOrElse(name, HashSet.empty()).toJavaList();
+        return toQueues.getOrElse(name, PersistentSet.empty()).toList();
     }
 
     public boolean hasBindingsToQueue(String name) {
-        return !toQueues.getOrElse(name, HashSet.empty()).isEmpty();
+        return !toQueues.getOrElse(name, PersistentSet.empty()).isEmpty();
     }
 
     /** Returns whether every virtual host has this exchange. */
@@ -260,7 +261,7 @@ public final class RoutingTable<Q> {
 
     /** Returns an unordered copy. */
     public List<Binding> bindingsToExchange(String name) {
-        return toExchanges.getOrElse(name, HashSet.empty()).toJavaList();
+        return toExchanges.getOrElse(name, PersistentSet.empty()).toList();
     }
 
     /**
@@ -276,7 +277,8 @@ public final class RoutingTable<Q> {
         if (!(exchange(exchange) instanceof Exchange<Q> source)) {
             return false;
         }
-        HashSet<Binding> candidates = queue == null ? source.bindingSet() : toQueues.getOrElse(queue, HashSet.empty());
+        PersistentSet<Binding> candidates =
+                queue == null ? source.bindingSet() : toQueues.getOrElse(queue, PersistentSet.empty());
         return candidates.exists(binding -> binding.kind() == Binding.Kind.QUEUE
                 && binding.source().equals(exchange)
                 && (routingKey == null || binding.routingKey().equals(routingKey)));
@@ -484,9 +486,9 @@ public final class RoutingTable<Q> {
                 exchanges.put(binding.source(), source), queues, toQueues, toExchanges, queuesStamp, addresses);
     }
 
-    private static HashMap<String, HashSet<Binding>> withTo(
-            HashMap<String, HashSet<Binding>> to, Binding binding) {
-        HashSet<Binding> bindings = to.getOrElse(binding.destination(), HashSet.empty());
+    private static PersistentMap<String, PersistentSet<Binding>> withTo(
+            PersistentMap<String, PersistentSet<Binding>> to, Binding binding) {
+        PersistentSet<Binding> bindings = to.getOrElse(binding.destination(), PersistentSet.empty());
         return to.put(binding.destination(), bindings.add(binding));
     }
 
@@ -513,10 +515,10 @@ public final class RoutingTable<Q> {
      */
     private static final class CascadingTopologyRemoval<Q> {
 
-        private HashMap<String, Exchange<Q>> exchanges;
-        private HashMap<String, Q> queues;
-        private HashMap<String, HashSet<Binding>> toQueues;
-        private HashMap<String, HashSet<Binding>> toExchanges;
+        private PersistentMap<String, Exchange<Q>> exchanges;
+        private PersistentMap<String, Q> queues;
+        private PersistentMap<String, PersistentSet<Binding>> toQueues;
+        private PersistentMap<String, PersistentSet<Binding>> toExchanges;
         private Object queuesStamp;
         private AddressIndex<Q> addresses;
 
@@ -542,12 +544,10 @@ public final class RoutingTable<Q> {
         }
 
         RoutingTableUpdateResult<Q> removeQueue(String name) {
-            HashSet<Binding> bindings = toQueues.getOrElse(name, HashSet.empty());
+            PersistentSet<Binding> bindings = toQueues.getOrElse(name, PersistentSet.empty());
             toQueues = toQueues.remove(name);
-            for (Binding binding : bindings) {
-                removeFrom(binding);
-            }
-            addresses = addresses.withQueue(queues.get(name).get(), false);
+            bindings.forEach(this::removeFrom);
+            addresses = addresses.withQueue(requireNonNull(queues.get(name)), false);
             queues = queues.remove(name);
             queuesStamp = new Object();
             return cascade();
@@ -560,7 +560,9 @@ public final class RoutingTable<Q> {
 
         private RoutingTableUpdateResult<Q> cascade() {
             for (String name = toDelete.poll(); name != null; name = toDelete.poll()) {
-                exchanges.get(name).forEach(this::delete);
+                if (exchanges.get(name) instanceof Exchange<Q> exchange) {
+                    delete(exchange);
+                }
             }
             return new RoutingTableUpdateResult.Applied<>(
                     new RoutingTable<>(exchanges, queues, toQueues, toExchanges, queuesStamp, addresses),
@@ -571,15 +573,13 @@ public final class RoutingTable<Q> {
         private void delete(Exchange<Q> exchange) {
             exchanges = exchanges.remove(exchange.name());
             deletedExchanges.add(exchange);
-            for (Binding binding : exchange.bindingSet()) {
+            for (Binding binding : exchange.bindings()) {
                 removeTo(binding);
                 removedBindings.add(binding);
             }
-            HashSet<Binding> incoming = toExchanges.getOrElse(exchange.name(), HashSet.empty());
+            PersistentSet<Binding> incoming = toExchanges.getOrElse(exchange.name(), PersistentSet.empty());
             toExchanges = toExchanges.remove(exchange.name());
-            for (Binding binding : incoming) {
-                removeFrom(binding);
-            }
+            incoming.forEach(this::removeFrom);
         }
 
         /** Removes a binding from its destination's index. */
@@ -590,16 +590,16 @@ public final class RoutingTable<Q> {
             }
         }
 
-        private static HashMap<String, HashSet<Binding>> withoutTo(
-                HashMap<String, HashSet<Binding>> to, Binding binding) {
-            HashSet<Binding> rest = to.getOrElse(binding.destination(), HashSet.empty()).remove(binding);
+        private static PersistentMap<String, PersistentSet<Binding>> withoutTo(
+                PersistentMap<String, PersistentSet<Binding>> to, Binding binding) {
+            PersistentSet<Binding> rest = to.getOrElse(binding.destination(), PersistentSet.empty()).remove(binding);
             return rest.isEmpty() ? to.remove(binding.destination()) : to.put(binding.destination(), rest);
         }
 
         /** Removes a binding from its source exchange, which must exist. */
         private void removeFrom(Binding binding) {
-            Exchange<Q> source = exchanges.get(binding.source()).get();
-            Q queue = binding.kind() == Binding.Kind.QUEUE ? queues.get(binding.destination()).get() : null;
+            Exchange<Q> source = requireNonNull(exchanges.get(binding.source()));
+            Q queue = binding.kind() == Binding.Kind.QUEUE ? requireNonNull(queues.get(binding.destination())) : null;
             Exchange<Q> rest = source.without(binding, queue);
             exchanges = exchanges.put(rest.name(), rest);
             addresses = addresses.withBinding(binding, queue, false);

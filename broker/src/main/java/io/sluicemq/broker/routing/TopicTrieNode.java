@@ -1,6 +1,6 @@
 package io.sluicemq.broker.routing;
 
-import io.vavr.collection.HashMap;
+import io.sluicemq.broker.routing.collection.PersistentMap;
 import java.util.Arrays;
 import org.jspecify.annotations.Nullable;
 
@@ -29,13 +29,13 @@ final class TopicTrieNode<Q> {
 
     private final TopicTrieNode<Q>[] nodes;
 
-    private final @Nullable HashMap<TopicWord, TopicTrieNode<Q>> map;
+    private final @Nullable PersistentMap<TopicWord, TopicTrieNode<Q>> map;
 
     private TopicTrieNode(
             BindingTargets<Q> targets,
             TopicWord[] words,
             TopicTrieNode<Q>[] nodes,
-            @Nullable HashMap<TopicWord, TopicTrieNode<Q>> map,
+            @Nullable PersistentMap<TopicWord, TopicTrieNode<Q>> map,
             @Nullable TopicTrieNode<Q> star,
             @Nullable TopicTrieNode<Q> hash) {
         this.targets = targets;
@@ -69,7 +69,7 @@ final class TopicTrieNode<Q> {
     @Nullable
     TopicTrieNode<Q> child(TopicWord word) {
         if (map != null) {
-            return map.getOrElse(word, null);
+            return map.get(word);
         }
         int at = indexOf(word);
         return at < 0 ? null : nodes[at];
@@ -114,7 +114,7 @@ final class TopicTrieNode<Q> {
             return withArray(words, changed);
         }
         if (words.length == MAX_LINEAR) {
-            HashMap<TopicWord, TopicTrieNode<Q>> all = HashMap.empty();
+            PersistentMap<TopicWord, TopicTrieNode<Q>> all = PersistentMap.empty();
             for (int i = 0; i < words.length; i++) {
                 all = all.put(words[i], nodes[i]);
             }
@@ -129,7 +129,7 @@ final class TopicTrieNode<Q> {
 
     private TopicTrieNode<Q> withoutChild(TopicWord word) {
         if (map != null) {
-            HashMap<TopicWord, TopicTrieNode<Q>> rest = map.remove(word);
+            PersistentMap<TopicWord, TopicTrieNode<Q>> rest = map.remove(word);
             if (rest.size() > MAX_LINEAR / 2) {
                 return withMap(rest);
             }
@@ -138,8 +138,8 @@ final class TopicTrieNode<Q> {
             TopicTrieNode<Q>[] restNodes = array(rest.size());
             int i = 0;
             for (var entry : rest) {
-                restWords[i] = entry._1();
-                restNodes[i++] = entry._2();
+                restWords[i] = entry.getKey();
+                restNodes[i++] = entry.getValue();
             }
             return withArray(restWords, restNodes);
         }
@@ -170,7 +170,7 @@ final class TopicTrieNode<Q> {
         return new TopicTrieNode<>(targets, changedWords, changedNodes, null, star, hash);
     }
 
-    private TopicTrieNode<Q> withMap(HashMap<TopicWord, TopicTrieNode<Q>> changed) {
+    private TopicTrieNode<Q> withMap(PersistentMap<TopicWord, TopicTrieNode<Q>> changed) {
         return new TopicTrieNode<>(targets, NO_WORDS, array(0), changed, star, hash);
     }
 

@@ -3,7 +3,7 @@ package io.sluicemq.broker.routing;
 import org.jspecify.annotations.Nullable;
 
 /** A reusable view of one word of a routing key, compared by content, so lookups allocate no substrings. */
-final class TopicWord {
+final class TopicWord implements Comparable<TopicWord> {
 
     private String text = "";
     private int start;
@@ -37,6 +37,15 @@ final class TopicWord {
                 && hash == that.hash
                 && length == that.length
                 && text.regionMatches(start, that.text, that.start, length);
+    }
+
+    @Override
+    public int compareTo(TopicWord other) {
+        int order = Integer.compare(length, other.length);
+        for (int i = 0; order == 0 && i < length; i++) {
+            order = Character.compare(text.charAt(start + i), other.text.charAt(other.start + i));
+        }
+        return order;
     }
 
     @Override

@@ -20,6 +20,7 @@ import static io.sluicemq.broker.settings.AddressConfigKeys.UNCOOPERATIVE_PRODUC
 import io.sluicemq.api.producer.UncooperativeProducerAction;
 import io.sluicemq.api.topology.DeadLetterSettings;
 import io.sluicemq.api.topology.RedeliveryBackoff;
+import io.sluicemq.base.ImmutableCopy;
 import io.sluicemq.base.Quota;
 import io.sluicemq.base.RateLimiter;
 import io.sluicemq.base.option.ConfigEntry;
@@ -43,7 +44,7 @@ public record AddressRule(String match, Map<ConfigEntry, Value> values) {
     public record Value(Object value, String source) {}
 
     public AddressRule {
-        values = Map.copyOf(values);
+        values = ImmutableCopy.ofMap(values);
     }
 
     /** Returns a rule without values. */

@@ -13,6 +13,7 @@ import static io.sluicemq.broker.settings.AddressConfigKeys.PAGE_LIMIT_BYTES;
 import io.sluicemq.api.topology.QueueKind;
 import io.sluicemq.api.topology.RoutingType;
 import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
+import io.sluicemq.base.ImmutableCopy;
 import io.sluicemq.base.Quota;
 import io.sluicemq.base.RateLimiter;
 import io.sluicemq.base.WildcardPattern;
@@ -95,15 +96,15 @@ public final class AddressSettings {
             List<AddressRule> rules, SlowConsumerTopicRules topics, Map<String, VirtualHostPolicies> policies,
             RoutingRules routing) {
         this.routing = routing;
-        this.policies = Map.copyOf(policies);
+        this.policies = ImmutableCopy.ofMap(policies);
         this.rules = List.copyOf(rules);
         this.topics = topics;
         Set<String> targets = rules.stream()
                 .flatMap(rule -> Stream.of(DEAD_LETTER_ADDRESS, EXPIRY_ADDRESS)
                         .flatMap(key -> rule.queueName(key).stream()))
-                .collect(Collectors.toUnmodifiableSet());
+                .collect(ImmutableCopy.toSet());
         this.deadLetterQueues = targets.stream().filter(target -> TargetTemplate.of(target) == null)
-                .collect(Collectors.toUnmodifiableSet());
+                .collect(ImmutableCopy.toSet());
         this.templates = targets.stream().flatMap(target -> Stream.ofNullable(TargetTemplate.of(target))).toList();
         List<Entry> entries = entriesOf(rules);
         this.byPrefix = entries.stream().collect(Collectors.groupingBy(entry -> entry.pattern().literalPrefix()));

@@ -2,6 +2,7 @@ package io.sluicemq.cluster.storage;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
+import io.sluicemq.base.ImmutableCopy;
 import java.net.ProtocolException;
 import java.util.HashMap;
 import java.util.Map;
@@ -25,7 +26,7 @@ public record MemberGenerations(Map<String, Long> byMember) {
         Map<String, Long> merged = new HashMap<>(byMember);
         other.byMember.forEach((member, generation) -> merged.merge(member, generation, Math::max));
         merged.keySet().removeIf(retained.negate());
-        return new MemberGenerations(Map.copyOf(merged));
+        return new MemberGenerations(ImmutableCopy.ofMap(merged));
     }
 
     /** Returns one line {@code member=generation} for each member. */
@@ -43,6 +44,6 @@ public record MemberGenerations(Map<String, Long> byMember) {
                 throw new ProtocolException("malformed member generation");
             }
         }
-        return new MemberGenerations(Map.copyOf(decoded));
+        return new MemberGenerations(ImmutableCopy.ofMap(decoded));
     }
 }

@@ -1,6 +1,6 @@
 package io.sluicemq.management.metrics;
 
-import java.util.HashMap;
+import io.sluicemq.base.MixedKeyMap;
 import java.util.List;
 import java.util.Map;
 import java.util.function.Function;
@@ -15,7 +15,7 @@ final class MonotonicCounterAggregator<T> {
     private final Function<T, Object> key;
     private final Function<T, long[]> counters;
     private final long[] sums;
-    private Map<Object, long[]> previous = new HashMap<>();
+    private Map<Object, long[]> previous = new MixedKeyMap<>();
 
     /** {@code key} identifies an item across scrapes; {@code counters} returns its {@code counterCount} values. */
     MonotonicCounterAggregator(int counterCount, Function<T, Object> key, Function<T, long[]> counters) {
@@ -26,7 +26,7 @@ final class MonotonicCounterAggregator<T> {
 
     /** Records the current values and returns the aggregate counters. */
     long[] update(TopNSelection<T> all) {
-        Map<Object, long[]> now = new HashMap<>();
+        Map<Object, long[]> now = new MixedKeyMap<>();
         add(all.selected(), false, now);
         add(all.others(), true, now);
         previous = now;

@@ -17,6 +17,7 @@ import com.unboundid.ldap.sdk.extensions.StartTLSExtendedRequest;
 import io.sluicemq.api.auth.ExternalLogin;
 import io.sluicemq.api.auth.UserAccess;
 import io.sluicemq.base.CryptoFunctions;
+import io.sluicemq.base.ImmutableCopy;
 import io.sluicemq.base.TrustStores;
 import io.sluicemq.security.AuthenticationException;
 import io.sluicemq.security.ExternalUsers;
@@ -206,7 +207,7 @@ final class LdapProvider extends IdentityProvider {
             }
             members = found;
         }
-        return new Identity(name, name, Set.copyOf(groups), UserAccess.NONE, ExternalLogin.NEVER);
+        return new Identity(name, name, ImmutableCopy.ofSet(groups), UserAccess.NONE, ExternalLogin.NEVER);
     }
 
     /** Ignores groups outside the group base, where anyone may be able to create a group with a privileged name. */

@@ -15,6 +15,7 @@ import com.nimbusds.jwt.SignedJWT;
 import com.nimbusds.jwt.proc.DefaultJWTClaimsVerifier;
 import com.nimbusds.jwt.proc.DefaultJWTProcessor;
 import io.sluicemq.api.users.IdentityProviderStatus.ConsoleLogin;
+import io.sluicemq.base.ImmutableCopy;
 import io.sluicemq.base.TrustStores;
 import io.sluicemq.security.AuthenticationException;
 import io.sluicemq.security.IdentityProvider;
@@ -39,7 +40,6 @@ import java.util.concurrent.TimeoutException;
 import java.util.concurrent.locks.ReentrantLock;
 import java.util.function.BiConsumer;
 import java.util.function.Supplier;
-import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import javax.net.ssl.SSLContext;
 import org.jspecify.annotations.Nullable;
@@ -107,7 +107,7 @@ final class OAuth2Provider extends IdentityProvider {
                 .map(scope -> scope.substring(settings.scopePrefix().length()))
                 .toList();
         return new Identity(Objects.requireNonNullElse(claims.getSubject(), name), name,
-                values(all, settings.groupClaims()).collect(Collectors.toUnmodifiableSet()),
+                values(all, settings.groupClaims()).collect(ImmutableCopy.toSet()),
                 new RabbitMqScopes(all, virtualHosts.get()).toAccess(scopes),
                 claims.getExpirationTime().getTime());
     }

@@ -3,6 +3,7 @@ package io.sluicemq.server.config;
 import io.sluicemq.api.admin.PolicyDefinition;
 import io.sluicemq.api.users.AdminRole;
 import io.sluicemq.api.users.UserLimits;
+import io.sluicemq.base.ImmutableCopy;
 import io.sluicemq.base.option.ConfigLocation;
 import io.sluicemq.base.option.ConfigProblem;
 import io.sluicemq.base.option.ConfigValues;
@@ -82,8 +83,8 @@ public record ServerConfig(
     public ServerConfig {
         listeners = List.copyOf(listeners);
         virtualHosts = List.copyOf(virtualHosts);
-        virtualHostLimits = Map.copyOf(virtualHostLimits);
-        hostLimits = Map.copyOf(hostLimits);
+        virtualHostLimits = ImmutableCopy.ofMap(virtualHostLimits);
+        hostLimits = ImmutableCopy.ofMap(hostLimits);
     }
 
     /**

@@ -5,6 +5,7 @@ import io.sluicemq.api.users.AdminRole;
 import io.sluicemq.api.users.PermissionPatterns;
 import io.sluicemq.api.users.UserLimits;
 import io.sluicemq.api.users.UserView;
+import io.sluicemq.base.ImmutableCopy;
 import io.sluicemq.security.HashedPassword;
 import io.sluicemq.security.PermissionGrant;
 import io.sluicemq.security.User;
@@ -28,7 +29,7 @@ public record StoredUser(
         List<String> groups) {
 
     public StoredUser {
-        permissions = Map.copyOf(permissions);
+        permissions = ImmutableCopy.ofMap(permissions);
     }
 
     StoredUser withPassword(HashedPassword other) {
@@ -64,7 +65,7 @@ public record StoredUser(
     }
 
     UserAccess access() {
-        return new UserAccess(Map.copyOf(permissions), null, link, role, limits);
+        return new UserAccess(ImmutableCopy.ofMap(permissions), null, link, role, limits);
     }
 
     User toUser() {

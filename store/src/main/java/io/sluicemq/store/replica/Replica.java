@@ -2,6 +2,7 @@ package io.sluicemq.store.replica;
 
 import io.sluicemq.base.Histogram;
 import io.sluicemq.base.HistogramData;
+import io.sluicemq.base.ImmutableCopy;
 import io.sluicemq.store.JournalFiles;
 import io.sluicemq.store.JournalWorkerScheduler;
 import io.sluicemq.store.disk.Disk;
@@ -169,7 +170,7 @@ public final class Replica implements AutoCloseable {
         if (entry.kind() == ReplicaEntry.Kind.DOCUMENT) {
             Map<String, byte[]> next = new HashMap<>(documents);
             next.put(entry.name(), entry.payloadBytes());
-            documents = Map.copyOf(next);
+            documents = ImmutableCopy.ofMap(next);
             return true;
         }
         if (entry.kind() == ReplicaEntry.Kind.RENAME

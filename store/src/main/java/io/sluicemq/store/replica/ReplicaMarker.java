@@ -1,5 +1,6 @@
 package io.sluicemq.store.replica;
 
+import io.sluicemq.base.ImmutableCopy;
 import io.sluicemq.store.JournalFiles;
 import io.sluicemq.store.UnsupportedJournalFormatException;
 import io.sluicemq.store.disk.Disk;
@@ -100,7 +101,7 @@ record ReplicaMarker(
         for (int i = in.readInt(); i > 0; i--) {
             documents.put(in.readUTF(), in.readNBytes(in.readInt()));
         }
-        return new ReplicaMarker(position, fence, nextFileId, files, Map.copyOf(documents));
+        return new ReplicaMarker(position, fence, nextFileId, files, ImmutableCopy.ofMap(documents));
     }
 
     private static int checksum(byte[] bytes, int length) {

@@ -36,7 +36,7 @@ final class QueueTracer implements MessageObserver, QueueJournal.MessageReadCall
     private static final long BATCH_BYTES = 256 << 10;
     private static final long KNOWN = -1;
     private static final Map<RemovalReason, String> LABELS =
-            Stream.of(RemovalReason.values()).collect(Collectors.toUnmodifiableMap(each -> each, RemovalReason::label));
+            Stream.of(RemovalReason.values()).collect(Collectors.toMap(each -> each, RemovalReason::label));
 
     /** @param position the record that has the ID for {@code step}, or {@link #KNOWN} */
     private record Waiting(long position, int sizeBytes, long timeMillis, int charge,

@@ -8,6 +8,7 @@ import io.sluicemq.api.link.LinkInterest;
 import io.sluicemq.api.link.LinkOperations;
 import io.sluicemq.api.link.LinkQueueSpec;
 import io.sluicemq.api.topology.PublishDestination;
+import io.sluicemq.base.KeyOrder;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.broker.eventloop.QueueProxy;
@@ -27,7 +28,12 @@ import org.jspecify.annotations.Nullable;
 @LoopOwned
 final class InterestWatch implements LinkOperations.Watch, SessionLinkOperations.Resource {
 
-    private record InterestKey(String exchange, String key, boolean durable) {}
+    private record InterestKey(String exchange, String key, boolean durable) implements Comparable<InterestKey> {
+        @Override
+        public int compareTo(InterestKey other) {
+            return KeyOrder.compareComponents(this, other);
+        }
+    }
 
     private final SessionLinkOperations links;
     private final VirtualHost host;

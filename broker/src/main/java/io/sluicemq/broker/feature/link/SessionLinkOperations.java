@@ -12,6 +12,7 @@ import io.sluicemq.api.link.LinkQueueSpec;
 import io.sluicemq.api.link.QueueWatchSpec;
 import io.sluicemq.api.topology.Ownership;
 import io.sluicemq.api.topology.QueueOperation;
+import io.sluicemq.base.KeyOrder;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.broker.eventloop.CrossLoopCallback;
 import io.sluicemq.broker.eventloop.QueueProxy;
@@ -43,7 +44,12 @@ final class SessionLinkOperations implements LinkOperations, HostExtension.Sessi
         default void accessChanged() {}
     }
 
-    record LinkedQueue(QueueProxy queue, String link) {}
+    record LinkedQueue(QueueProxy queue, String link) implements Comparable<LinkedQueue> {
+        @Override
+        public int compareTo(LinkedQueue other) {
+            return KeyOrder.compareComponents(this, other);
+        }
+    }
 
     private final ServerSession session;
     private final Set<Resource> resources = new LinkedHashSet<>();

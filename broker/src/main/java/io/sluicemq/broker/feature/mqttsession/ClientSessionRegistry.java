@@ -38,6 +38,7 @@ import io.sluicemq.broker.journal.SessionRecord;
 import io.sluicemq.broker.journal.SessionRecord.State;
 import io.sluicemq.broker.recovery.CheckpointChunkType;
 import io.sluicemq.broker.recovery.JournalReplayer;
+import io.sluicemq.broker.routing.collection.PersistentMap;
 import io.sluicemq.broker.session.ServerSession;
 import io.sluicemq.broker.session.SessionRegistry;
 import io.vavr.collection.TreeMap;
@@ -403,7 +404,7 @@ public final class ClientSessionRegistry implements HostExtension {
         setAbsent(session, false);
         sharedQueuesOf(session).forEach(this::leave);
         deleteQueue(session.queue(), () -> {});
-        session.memory().release(bytesOf(session.state) + session.values().keySet().toJavaStream()
+        session.memory().release(bytesOf(session.state) + session.values().keys()
                 .mapToLong(ClientSession::bytesOf).sum());
         host.home().counters().decrement(Counter.RESUMABLE_SESSIONS);
     }
@@ -514,8 +515,8 @@ public final class ClientSessionRegistry implements HostExtension {
         /** When its last connection ended, on the monotonic clock; 0 until its timer is first set. */
         private long closedNanos;
 
-        private final SnapshotRef<io.vavr.collection.HashMap<String, Long>> values =
-                new SnapshotRef<>(io.vavr.collection.HashMap.empty());
+        private final SnapshotRef<PersistentMap<String, Long>> values =
+                new SnapshotRef<>(PersistentMap.empty());
         private final Share memory;
         private int receivedIds;
 
@@ -544,7 +545,7 @@ public final class ClientSessionRegistry implements HostExtension {
             return memory;
         }
 
-        io.vavr.collection.HashMap<String, Long> values() {
+        PersistentMap<String, Long> values() {
             return values.get();
         }
 
@@ -621,10 +622,10 @@ public final class ClientSessionRegistry implements HostExtension {
         }
 
         List<Subscription> subscriptions() {
-            return values().iterator().filter(each -> each._1.startsWith(SUBSCRIPTION)).map(each -> {
-                String[] parts = each._1.substring(SUBSCRIPTION.length()).split("/", 2);
-                return new Subscription(parts[0], parts[1], each._2);
-            }).toJavaList();
+            return values().stream().filter(each -> each.getKey().startsWith(SUBSCRIPTION)).map(each -> {
+                String[] parts = each.getKey().substring(SUBSCRIPTION.length()).split("/", 2);
+                return new Subscription(parts[0], parts[1], each.getValue());
+            }).toList();
         }
 
         String queueOf(Subscription subscription) {

@@ -7,6 +7,7 @@ import io.sluicemq.api.message.MessageFilter;
 import io.sluicemq.api.session.ResumableSession.Subscription;
 import io.sluicemq.api.session.RetainedMessages.Batch;
 import io.sluicemq.api.topology.AddressOperations;
+import io.sluicemq.base.ImmutableCopy;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.base.RefCount;
 import io.sluicemq.base.SnapshotRef;
@@ -17,6 +18,7 @@ import io.sluicemq.broker.eventloop.FanOutState;
 import io.sluicemq.broker.queue.QueueCoordinator;
 import io.sluicemq.broker.queue.enqueue.LastValueIndex;
 import io.sluicemq.broker.resource.container.PublisherCharges;
+import io.sluicemq.broker.routing.collection.PersistentMap;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Collections;
@@ -69,8 +71,8 @@ final class RetainedTopicIndex extends LastValueIndex implements PublisherCharge
     private long indexedBytes;
 
     /** The size of each topic's message, which is negated if it expires. Producers' loops read it. */
-    private final SnapshotRef<io.vavr.collection.HashMap<Object, Integer>> sizes =
-            new SnapshotRef<>(io.vavr.collection.HashMap.empty());
+    private final SnapshotRef<PersistentMap<Object, Integer>> sizes =
+            new SnapshotRef<>(PersistentMap.empty());
 
     RetainedTopicIndex(QueueCoordinator queue, TreeMap<Object, Value> values) {
         super(queue, queue.pager(), queue.dispatcher(), values);
@@ -169,7 +171,7 @@ final class RetainedTopicIndex extends LastValueIndex implements PublisherCharge
     @Override
     public boolean limitUsers(Set<String> users) {
         boolean changed = !users.equals(limitedUsers.get());
-        limitedUsers.publish(Set.copyOf(users));
+        limitedUsers.publish(ImmutableCopy.ofSet(users));
         return changed;
     }
 
@@ -206,7 +208,7 @@ final class RetainedTopicIndex extends LastValueIndex implements PublisherCharge
 
     private int replacedBytes(String topic) {
         // The index does not notice at once that a message has expired and released its capacity.
-        return sizes.get().get(topic).map(bytes -> Math.max(0, bytes)).getOrElse(-1);
+        return sizes.get().get(topic) instanceof Integer bytes ? Math.max(0, bytes) : -1;
     }
 
     @Override
@@ -333,7 +335,7 @@ final class RetainedTopicIndex extends LastValueIndex implements PublisherCharge
          * meanwhile, because an earlier subscription may deliver their newer messages ahead of it.
          */
         void start() {
-            inBacklog = Set.copyOf(pins.keySet());
+            inBacklog = ImmutableCopy.ofSet(pins.keySet());
         }
 
         private boolean needs(String topic) {

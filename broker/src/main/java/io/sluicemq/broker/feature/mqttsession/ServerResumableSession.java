@@ -120,7 +120,7 @@ final class ServerResumableSession implements ResumableSession {
         } else if (narrowed && !state.values().containsKey(NARROWED)) {
             state.put(storage, NARROWED, 0, 0, 0);
         }
-        Long stored = state.values().get(name).getOrNull();
+        Long stored = state.values().get(name);
         if (stored != null && stored == subscription.options()
                 && keys.stream().allMatch(key -> host.table().hasBinding(TOPIC_EXCHANGE, queue, key))) {
             callback.onSuccess(null);
@@ -228,14 +228,14 @@ final class ServerResumableSession implements ResumableSession {
     @Override
     public Map<String, Long> values() {
         Map<String, Long> values = new HashMap<>();
-        state.values().filterKeys(name -> name.startsWith(PROTOCOL))
-                .forEach((name, value) -> values.put(name.substring(PROTOCOL.length()), value));
+        state.values().stream().filter(each -> each.getKey().startsWith(PROTOCOL))
+                .forEach(each -> values.put(each.getKey().substring(PROTOCOL.length()), each.getValue()));
         return values;
     }
 
     @Override
     public @Nullable BrokerError put(String name, long value, @Nullable Delivery accepted) {
-        Long stored = state.values().get(PROTOCOL + name).getOrNull();
+        Long stored = state.values().get(PROTOCOL + name);
         if (accepted == null && stored != null && stored == value) {
             return null; // otherwise every reconnect would use the journal's reserve
         } else if (stored == null && checkCapacity(PROTOCOL + name) instanceof BrokerError refusal) {

@@ -2,6 +2,7 @@ package io.sluicemq.broker.flow.credit;
 
 import static java.util.Objects.requireNonNull;
 
+import io.sluicemq.base.ImmutableCopy;
 import io.sluicemq.broker.eventloop.QueueProxy;
 import io.sluicemq.broker.eventloop.RoutingResult;
 import io.sluicemq.broker.flow.AdmissionRequest;
@@ -71,7 +72,7 @@ final class CreditAccountSet {
             counts.put(reservedExchange, 1);
         }
         this.accounts = counts.keySet().toArray(CapacityAccount[]::new);
-        this.weights = Map.copyOf(counts);
+        this.weights = ImmutableCopy.ofMap(counts);
     }
 
     static boolean blocksProducers(CapacityAccount account) {

@@ -2,6 +2,7 @@ package io.sluicemq.broker.flow.publish;
 
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.producer.Producer;
+import io.sluicemq.base.ImmutableCopy;
 import io.sluicemq.broker.eventloop.RoutingResult;
 import io.sluicemq.broker.flow.MulticastAccounts;
 import io.sluicemq.broker.flow.PublishDeferrer;
@@ -9,7 +10,6 @@ import io.sluicemq.broker.queue.Queue;
 import io.sluicemq.broker.resource.capacity.CapacityAccount;
 import io.sluicemq.broker.resource.container.PublisherCharges;
 import java.util.Set;
-import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
@@ -33,7 +33,7 @@ final class OrderKeys {
         Set<CapacityAccount> blocking = Stream.concat(
                 PublishDeferrer.accounts(route, multicast).filter(account -> account.blocks(message.sizeBytes())),
                 route.queues().stream().filter(queue -> isBlockedByAlarm(queue, message)).map(Queue::account))
-                .collect(Collectors.toUnmodifiableSet());
+                .collect(ImmutableCopy.toSet());
         return blocking.isEmpty() ? new Object[] {message.routingKey()} : new Object[] {message.routingKey(), blocking};
     }
 

@@ -6,9 +6,8 @@ import io.sluicemq.api.admin.BrokerEvent.Kind;
 import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
+import io.sluicemq.base.MixedKeyMap;
 import java.util.EnumMap;
-import java.util.HashMap;
-import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.function.Consumer;
@@ -37,7 +36,7 @@ public final class EventSource {
     private final Loop loop;
     private final Consumer<BrokerEvent> recent;
     /** The events of the producers that are still blocked, by cause and then by connection and producer. */
-    private final Map<Object, Map<List<String>, BrokerEvent>> blocked = new HashMap<>(0);
+    private final Map<Object, Map<List<String>, BrokerEvent>> blocked = new MixedKeyMap<>();
     private @Nullable Subscribers subscribers;
 
     public EventSource(Loop loop, Consumer<BrokerEvent> recent) {
@@ -83,7 +82,7 @@ public final class EventSource {
     /** Emits an event for a producer, once until {@link #onUnblocked} is called with an equal cause. */
     public void onBlocked(
             Object cause, String virtualHost, String address, String connection, String producer, String reason) {
-        Map<List<String>, BrokerEvent> producers = blocked.computeIfAbsent(cause, _ -> new LinkedHashMap<>());
+        Map<List<String>, BrokerEvent> producers = blocked.computeIfAbsent(cause, _ -> new MixedKeyMap<>());
         BrokerEvent event = new BrokerEvent(loop.currentTimeMillis(), Kind.PRODUCER_BLOCKED, virtualHost, address, "",
                 Map.of(Field.ADDRESS, address, Field.CONNECTION, connection, Field.PRODUCER, producer,
                         Field.REASON, reason));

@@ -2,6 +2,7 @@ package io.sluicemq.broker.observe.metrics;
 
 import io.sluicemq.api.admin.Counter;
 import io.sluicemq.api.message.RemovalReason;
+import io.sluicemq.base.ImmutableCopy;
 import java.util.HashMap;
 import java.util.Map;
 import java.util.stream.Collectors;
@@ -17,8 +18,8 @@ public record BrokerCounters(Map<Counter, Long> values, Map<RemovalReason, Long>
     public static final BrokerCounters ZERO = new BrokerCounters(Map.of(), Map.of());
 
     public BrokerCounters {
-        values = Map.copyOf(values);
-        removals = Map.copyOf(removals);
+        values = ImmutableCopy.ofMap(values);
+        removals = ImmutableCopy.ofMap(removals);
     }
 
     public long get(Counter counter) {

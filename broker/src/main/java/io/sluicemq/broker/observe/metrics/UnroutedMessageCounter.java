@@ -3,6 +3,7 @@ package io.sluicemq.broker.observe.metrics;
 import io.sluicemq.api.admin.UnroutedView;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.topology.AddressOperations;
+import io.sluicemq.base.KeyOrder;
 import io.sluicemq.base.LoopOwned;
 import java.util.HashMap;
 import java.util.LinkedHashMap;
@@ -16,7 +17,12 @@ public final class UnroutedMessageCounter {
     private static final int MAX_ADDRESSES = 128;
     private static final int MAX_NAME_LENGTH = 255;
 
-    private record Key(String kind, String address) {}
+    private record Key(String kind, String address) implements Comparable<Key> {
+        @Override
+        public int compareTo(Key other) {
+            return KeyOrder.compareComponents(this, other);
+        }
+    }
 
     /** By virtual host, with the least recent address first. */
     private final Map<String, LinkedHashMap<Key, UnroutedView>> hosts = new HashMap<>();

@@ -3,6 +3,7 @@ package io.sluicemq.broker.observe.metrics;
 import io.sluicemq.api.admin.UnroutedProducerView;
 import io.sluicemq.api.message.ConnectionIdentity;
 import io.sluicemq.api.message.Message;
+import io.sluicemq.base.KeyOrder;
 import io.sluicemq.base.LoopOwned;
 import java.util.ArrayList;
 import java.util.HashMap;
@@ -25,7 +26,12 @@ public final class UnroutedProducerLog {
     private static final int MIN_RUN = 10;
     private static final long MIN_RUN_MILLIS = 60_000;
 
-    private record Source(String connection, String exchange) {}
+    private record Source(String connection, String exchange) implements Comparable<Source> {
+        @Override
+        public int compareTo(Source other) {
+            return KeyOrder.compareComponents(this, other);
+        }
+    }
 
     private static final class KeyCount {
         String key = "";

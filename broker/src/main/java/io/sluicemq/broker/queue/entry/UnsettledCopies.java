@@ -2,6 +2,7 @@ package io.sluicemq.broker.queue.entry;
 
 import io.sluicemq.api.consumer.Delivery.Outcome;
 import io.sluicemq.api.message.Message;
+import io.sluicemq.base.KeyOrder;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.base.resource.Share;
 import io.sluicemq.broker.settings.options.QueueOptions;
@@ -23,7 +24,12 @@ public final class UnsettledCopies {
     private static final int FAILURE_BYTES = 96;
     private static final int UNCHARGED_FAILURES = 4;
 
-    private record Key(int priority, long sequence) {}
+    private record Key(int priority, long sequence) implements Comparable<Key> {
+        @Override
+        public int compareTo(Key other) {
+            return KeyOrder.compareComponents(this, other);
+        }
+    }
 
     /** The failed deliveries of the messages that are due again. A replaced message leaves its entry behind. */
     private SequencedMap<Key, Integer> failures = new LinkedHashMap<>(0);

@@ -1,5 +1,6 @@
 package io.sluicemq.broker.resource.capacity;
 
+import io.sluicemq.base.KeyOrder;
 import io.sluicemq.base.Quota;
 import io.sluicemq.base.RateLimiter;
 import io.sluicemq.broker.settings.AddressConfigKeys;
@@ -11,7 +12,7 @@ import java.util.List;
  *
  * @param subject a noun phrase, such as {@code queue 'orders'}
  */
-public record PublishRateLimit(String subject, RateLimiter limiter) {
+public record PublishRateLimit(String subject, RateLimiter limiter) implements Comparable<PublishRateLimit> {
 
     public static PublishRateLimit of(String subject, RateLimiter.Rate rate) {
         RateLimiter limiter = new RateLimiter();
@@ -34,5 +35,10 @@ public record PublishRateLimit(String subject, RateLimiter limiter) {
             settings.add(AddressConfigKeys.MAX_PUBLISH_BYTE_RATE.key() + " " + rate.bytesPerSecond());
         }
         return String.join(" and ", settings) + " of " + subject;
+    }
+
+    @Override
+    public int compareTo(PublishRateLimit other) {
+        return KeyOrder.compareComponents(this, other);
     }
 }

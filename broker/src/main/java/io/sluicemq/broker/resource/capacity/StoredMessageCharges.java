@@ -3,6 +3,7 @@ package io.sluicemq.broker.resource.capacity;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.message.MessageCapacityCharge;
 import io.sluicemq.api.topology.AddressOperations;
+import io.sluicemq.base.KeyOrder;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -22,7 +23,13 @@ public final class StoredMessageCharges {
     /** A further copy needs only its entries in the queue and in a ring. */
     private static final int COPIES_PER_ENTRY = 4;
 
-    private record Key(CapacityAccount account, long millis, int keyHash, int sizeBytes, int checksum) {}
+    private record Key(CapacityAccount account, long millis, int keyHash, int sizeBytes, int checksum)
+            implements Comparable<Key> {
+        @Override
+        public int compareTo(Key other) {
+            return KeyOrder.compareComponents(this, other);
+        }
+    }
 
     /** The charges of equal messages, and the index of the next one that the current queue has not used. */
     private static final class Matches {

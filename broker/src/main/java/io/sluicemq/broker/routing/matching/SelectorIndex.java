@@ -1,10 +1,12 @@
 package io.sluicemq.broker.routing.matching;
 
+import static java.util.Objects.requireNonNull;
+
 import io.sluicemq.api.message.MessageFilter;
 import io.sluicemq.api.message.MessageProperties;
 import io.sluicemq.api.message.PropertyEquality;
-import io.vavr.collection.HashMap;
-import io.vavr.collection.HashSet;
+import io.sluicemq.broker.routing.collection.PersistentMap;
+import io.sluicemq.broker.routing.collection.PersistentSet;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Set;
@@ -21,16 +23,16 @@ import org.jspecify.annotations.Nullable;
 public final class SelectorIndex<T> {
 
     private static final SelectorIndex<?> EMPTY =
-            new SelectorIndex<>(HashMap.empty(), HashMap.empty(), HashMap.empty());
+            new SelectorIndex<>(PersistentMap.empty(), PersistentMap.empty(), PersistentMap.empty());
 
-    private final HashMap<T, List<PropertyEquality>> bySubscriber;
-    private final HashMap<PropertyEquality, HashSet<T>> byEquality;
+    private final PersistentMap<T, List<PropertyEquality>> bySubscriber;
+    private final PersistentMap<PropertyEquality, PersistentSet<T>> byEquality;
 
     /** The number of entries for each identifier. */
-    private final HashMap<String, Integer> identifiers;
+    private final PersistentMap<String, Integer> identifiers;
 
-    private SelectorIndex(HashMap<T, List<PropertyEquality>> bySubscriber,
-            HashMap<PropertyEquality, HashSet<T>> byEquality, HashMap<String, Integer> identifiers) {
+    private SelectorIndex(PersistentMap<T, List<PropertyEquality>> bySubscriber,
+            PersistentMap<PropertyEquality, PersistentSet<T>> byEquality, PersistentMap<String, Integer> identifiers) {
         this.bySubscriber = bySubscriber;
         this.byEquality = byEquality;
         this.identifiers = identifiers;
@@ -60,22 +62,23 @@ public final class SelectorIndex<T> {
     }
 
     public SelectorIndex<T> without(T subscriber) {
-        return contains(subscriber) ? updated(subscriber, bySubscriber.get(subscriber).get(), false) : this;
+        return contains(subscriber) ? updated(subscriber, requireNonNull(bySubscriber.get(subscriber)), false) : this;
     }
 
     private long subscriberCount(Set<PropertyEquality> equalities) {
         return equalities.stream().mapToLong(each -> subscribersOf(each).size()).sum();
     }
 
-    private HashSet<T> subscribersOf(PropertyEquality equality) {
-        return byEquality.getOrElse(equality, HashSet.empty());
+    private PersistentSet<T> subscribersOf(PropertyEquality equality) {
+        return byEquality.getOrElse(equality, PersistentSet.empty());
     }
 
     private SelectorIndex<T> updated(T subscriber, List<PropertyEquality> equalities, boolean present) {
-        HashMap<PropertyEquality, HashSet<T>> entries = byEquality;
-        HashMap<String, Integer> counts = identifiers;
+        PersistentMap<PropertyEquality, PersistentSet<T>> entries = byEquality;
+        PersistentMap<String, Integer> counts = identifiers;
         for (PropertyEquality each : equalities) {
-            HashSet<T> all = present ? subscribersOf(each).add(subscriber) : subscribersOf(each).remove(subscriber);
+            PersistentSet<T> all =
+                    present ? subscribersOf(each).add(subscriber) : subscribersOf(each).remove(subscriber);
             entries = all.isEmpty() ? entries.remove(each) : entries.put(each, all);
             int count = counts.getOrElse(each.identifier(), 0) + (present ? 1 : -1);
             counts = count == 0 ? counts.remove(each.identifier()) : counts.put(each.identifier(), count);
@@ -91,10 +94,10 @@ public final class SelectorIndex<T> {
 
     /** Visits every subscriber that matches, and possibly some others, at least once and in no particular order. */
     public void forEachCandidate(MessageProperties properties, Consumer<T> action) {
-        for (String identifier : identifiers.keysIterator()) {
+        identifiers.forEach((identifier, _) -> {
             if (PropertyEquality.of(identifier, properties.get(identifier)) instanceof PropertyEquality equality) {
                 subscribersOf(equality).forEach(action);
             }
-        }
+        });
     }
 }

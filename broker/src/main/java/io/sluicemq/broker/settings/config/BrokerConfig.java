@@ -4,6 +4,7 @@ import io.sluicemq.api.auth.ExternalLogin;
 import io.sluicemq.api.auth.UserPrincipal;
 import io.sluicemq.api.message.MessageFilter;
 import io.sluicemq.api.message.MessageFormat;
+import io.sluicemq.base.ImmutableCopy;
 import io.sluicemq.broker.settings.AddressLimits;
 import io.sluicemq.broker.settings.AddressSettings;
 import java.security.SecureRandom;
@@ -45,7 +46,7 @@ public record BrokerConfig(
     public BrokerConfig {
         virtualHosts = List.copyOf(virtualHosts);
         formats = List.copyOf(formats);
-        virtualHostLimits = Map.copyOf(virtualHostLimits);
+        virtualHostLimits = ImmutableCopy.ofMap(virtualHostLimits);
     }
 
     /** Creates a configuration without formats, limits or selectors. */

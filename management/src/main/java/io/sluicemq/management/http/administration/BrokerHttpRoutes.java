@@ -9,6 +9,7 @@ import io.sluicemq.api.admin.VirtualHostView;
 import io.sluicemq.api.shard.Placement;
 import io.sluicemq.api.topology.TopologyOperations.ExchangeSpec;
 import io.sluicemq.api.users.AdminRole;
+import io.sluicemq.base.ImmutableCopy;
 import io.sluicemq.management.http.route.ApiException;
 import io.sluicemq.management.http.route.ApiJson;
 import io.sluicemq.management.http.route.ApiRequest;
@@ -122,7 +123,7 @@ public record BrokerHttpRoutes(BrokerAdmin broker, BrokerSnapshotCache snapshots
 
     /** Also lists the virtual hosts that no shard reports, without their figures. */
     private ApiResponse virtualHosts(ApiRequest call) {
-        Set<String> served = Set.copyOf(broker.virtualHosts());
+        Set<String> served = ImmutableCopy.ofSet(broker.virtualHosts());
         List<String> names = call.administeredVirtualHosts();
         Map<String, CompletableFuture<Optional<VirtualHostView>>> views =
                 names.stream().filter(served::contains).collect(Collectors.toMap(name -> name, broker::virtualHost));

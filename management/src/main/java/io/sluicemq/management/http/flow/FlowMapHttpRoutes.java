@@ -12,6 +12,8 @@ import io.sluicemq.api.session.ConnectionDetails;
 import io.sluicemq.api.topology.AddressOperations;
 import io.sluicemq.api.topology.TopologyOperations.BindingSpec;
 import io.sluicemq.api.users.AdminRole;
+import io.sluicemq.base.KeyOrder;
+import io.sluicemq.base.MixedKeyMap;
 import io.sluicemq.management.http.resource.ConnectionHttpRoutes;
 import io.sluicemq.management.http.resource.ExchangeHttpRoutes;
 import io.sluicemq.management.http.route.ApiException;
@@ -27,7 +29,6 @@ import io.sluicemq.management.http.snapshot.QueueHealth;
 import io.sluicemq.management.http.snapshot.Subscription;
 import java.util.ArrayList;
 import java.util.Comparator;
-import java.util.HashMap;
 import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.LinkedHashSet;
@@ -58,7 +59,12 @@ public record FlowMapHttpRoutes(BrokerAdmin broker, BrokerSnapshotCache snapshot
     private static final int MAX_KEYS = 3;
 
     /** Identifies a queue, a topic or an exchange; unique only within one kind. */
-    private record NodeId(String virtualHost, String name) {}
+    private record NodeId(String virtualHost, String name) implements Comparable<NodeId> {
+        @Override
+        public int compareTo(NodeId other) {
+            return KeyOrder.compareComponents(this, other);
+        }
+    }
 
     public List<HttpRoute> routes() {
         return List.of(HttpRoute.get("/api/flow", AdminRole.MONITOR,
@@ -345,7 +351,7 @@ public record FlowMapHttpRoutes(BrokerAdmin broker, BrokerSnapshotCache snapshot
         List<CompletableFuture<List<AddressView>>> responses = Stream.concat(exchanges.stream(), topics.stream())
                 .map(each -> broker.addresses(each.virtualHost(), each.name(), false))
                 .toList();
-        Map<List<Object>, AddressView> found = new HashMap<>();
+        Map<List<Object>, AddressView> found = new MixedKeyMap<>();
         responses.forEach(response -> call.await(response).forEach(
                 each -> found.put(List.of(each.kind(), new NodeId(each.virtualHost(), each.address())), each)));
         return found;

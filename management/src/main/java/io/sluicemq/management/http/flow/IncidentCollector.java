@@ -11,6 +11,7 @@ import io.sluicemq.api.admin.QueueDescriptor;
 import io.sluicemq.api.admin.ServerAdmin;
 import io.sluicemq.api.admin.UnroutedProducerView;
 import io.sluicemq.api.admin.UnroutedProducerView.UnroutedKey;
+import io.sluicemq.base.MixedKeyMap;
 import io.sluicemq.management.http.flow.IncidentReport.Backlog;
 import io.sluicemq.management.http.flow.IncidentReport.Reach;
 import io.sluicemq.management.http.flow.IncidentReport.Sender;
@@ -23,7 +24,6 @@ import io.sluicemq.management.http.snapshot.QueueHealth;
 import java.util.ArrayList;
 import java.util.Collection;
 import java.util.Comparator;
-import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
@@ -64,7 +64,7 @@ final class IncidentCollector {
     private final @Nullable String subject;
     private final List<Reach> reached = new ArrayList<>();
     /** The queues to explain, by virtual host and name. */
-    private final Map<List<String>, QueueDescriptor> queues = new HashMap<>();
+    private final Map<List<String>, QueueDescriptor> queues = new MixedKeyMap<>();
     private int omittedIncidents;
 
     /** @param subject selects the unrouted messages; null for those that are incidents */

@@ -6,6 +6,7 @@ import io.sluicemq.api.admin.LinkParameter;
 import io.sluicemq.api.admin.QueueDescriptor;
 import io.sluicemq.api.admin.ServerAdmin;
 import io.sluicemq.api.users.AdminRole;
+import io.sluicemq.base.MixedKeyMap;
 import io.sluicemq.management.http.route.ApiException;
 import io.sluicemq.management.http.route.ApiJson;
 import io.sluicemq.management.http.route.ApiRequest;
@@ -13,8 +14,6 @@ import io.sluicemq.management.http.route.ApiResponse;
 import io.sluicemq.management.http.route.HttpRoute;
 import io.sluicemq.management.http.route.ListPaginator;
 import java.util.Comparator;
-import java.util.HashMap;
-import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
@@ -110,7 +109,7 @@ public record LinkHttpRoutes(BrokerAdmin broker, ServerAdmin server) {
     /** Adds the links of the reported queues and of the subject; without a subject, also all blocked links. */
     void explain(ApiRequest call, List<AddressView> addresses, List<IncidentReport.Backlog> backlogs, ObjectNode why) {
         String subject = call.query("subject");
-        Set<List<String>> queues = new HashSet<>();
+        Set<List<String>> queues = MixedKeyMap.newSet();
         backlogs.forEach(each -> queues.add(List.of(each.virtualHost(), each.queue())));
         addresses.forEach(
                 address -> address.queues().forEach(queue -> queues.add(List.of(address.virtualHost(), queue.name()))));
@@ -133,7 +132,7 @@ public record LinkHttpRoutes(BrokerAdmin broker, ServerAdmin server) {
                 .flatMap(row -> broker.queue(row.virtualHost(), row.queue()).stream())
                 .distinct()
                 .toList();
-        Map<List<String>, Long> ready = new HashMap<>();
+        Map<List<String>, Long> ready = new MixedKeyMap<>();
         call.await(broker.describeQueues(queues))
                 .forEach(queue -> ready.put(List.of(queue.descriptor().virtualHost(), queue.name()),
                         queue.readyMessages()));

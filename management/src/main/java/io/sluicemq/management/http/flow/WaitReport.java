@@ -2,6 +2,7 @@ package io.sluicemq.management.http.flow;
 
 import io.sluicemq.api.admin.ConnectionView;
 import io.sluicemq.api.session.WaitReason;
+import io.sluicemq.base.KeyOrder;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.LinkedHashMap;
@@ -24,7 +25,12 @@ public record WaitReport(List<Wait> waits) {
             String virtualHost, String reason, String waitsFor, String holder, int count, List<String> connections,
             List<String> clients) {}
 
-    private record Cause(String virtualHost, WaitReason reason, String holder) {}
+    private record Cause(String virtualHost, WaitReason reason, String holder) implements Comparable<Cause> {
+        @Override
+        public int compareTo(Cause other) {
+            return KeyOrder.compareComponents(this, other);
+        }
+    }
 
     /** Groups the waits of these connections, and keeps the largest groups. */
     public static WaitReport of(List<ConnectionView> connections) {

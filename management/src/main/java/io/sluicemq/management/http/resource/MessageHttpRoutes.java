@@ -11,6 +11,7 @@ import io.sluicemq.api.message.DecodedMessage;
 import io.sluicemq.api.message.PortableMessage.Body;
 import io.sluicemq.api.users.AdminRole;
 import io.sluicemq.base.AuditLogger;
+import io.sluicemq.base.ImmutableCopy;
 import io.sluicemq.base.LogEvent;
 import io.sluicemq.management.http.route.ApiException;
 import io.sluicemq.management.http.route.ApiJson;
@@ -83,7 +84,7 @@ public final class MessageHttpRoutes {
 
     static MessageSelection selection(ApiRequest call) {
         MessageSelection selection =
-                MessageSelection.matching(call.text("selector", "")).withIds(Set.copyOf(call.texts("ids")));
+                MessageSelection.matching(call.text("selector", "")).withIds(ImmutableCopy.ofSet(call.texts("ids")));
         List<String> labels = Arrays.stream(MessageState.values()).map(MessageState::label).toList();
         Set<MessageState> states = call.texts("states").stream().map(label -> Arrays.stream(MessageState.values())
                 .filter(each -> each.label().equals(label)).findAny()

@@ -13,6 +13,7 @@ import io.sluicemq.api.topology.RoutingType;
 import io.sluicemq.api.topology.ServiceNames;
 import io.sluicemq.api.topology.SubscriptionInfo;
 import io.sluicemq.api.users.AdminRole;
+import io.sluicemq.base.MixedKeyMap;
 import io.sluicemq.base.WildcardPattern;
 import io.sluicemq.management.http.route.ApiException;
 import io.sluicemq.management.http.route.ApiJson;
@@ -164,7 +165,7 @@ public record TopicHttpRoutes(BrokerAdmin broker, BrokerSnapshotCache snapshots,
     /** @param wanted a name to include even if nothing refers to it, or null */
     private List<Topic> collect(ApiRequest call, List<String> hosts, @Nullable String wanted) {
         Map<String, List<Subscription>> wildcards = new HashMap<>();
-        Map<List<String>, Topic> topics = new HashMap<>();
+        Map<List<String>, Topic> topics = new MixedKeyMap<>();
         BiFunction<String, String, Topic> named = (host, name) -> topics.computeIfAbsent(List.of(host, name),
                 _ -> new Topic(host, name, wildcards.computeIfAbsent(host, _ -> new ArrayList<>())));
         for (Subscription each : snapshots.subscriptions(call, hosts)) {

@@ -4,6 +4,7 @@ import io.sluicemq.api.admin.BrokerAdmin;
 import io.sluicemq.api.admin.HistoryQuery;
 import io.sluicemq.api.admin.MessageTrace;
 import io.sluicemq.api.users.AdminRole;
+import io.sluicemq.base.ImmutableCopy;
 import io.sluicemq.base.option.InvalidOptionValueException;
 import io.sluicemq.base.option.OptionType;
 import io.sluicemq.management.http.route.ApiException;
@@ -14,7 +15,6 @@ import io.sluicemq.management.http.route.HttpRoute;
 import java.time.OffsetDateTime;
 import java.time.format.DateTimeParseException;
 import java.util.List;
-import java.util.Set;
 import java.util.concurrent.Semaphore;
 import org.jspecify.annotations.Nullable;
 import tools.jackson.databind.node.ArrayNode;
@@ -46,7 +46,7 @@ public final class TraceHttpRoutes {
         if (!reason.isEmpty() && !HistoryQuery.REASONS.contains(reason)) {
             throw ApiException.unknown("reason", reason, HistoryQuery.REASONS);
         }
-        HistoryQuery query = new HistoryQuery(Set.copyOf(call.texts("ids")), call.text("selector", ""),
+        HistoryQuery query = new HistoryQuery(ImmutableCopy.ofSet(call.texts("ids")), call.text("selector", ""),
                 time(call, "since", 0), time(call, "until", Long.MAX_VALUE), reason, limit);
         if (query.ids().size() > MAX_IDS) {
             throw ApiException.badRequest("ids has " + query.ids().size() + " elements: expected at most " + MAX_IDS);

@@ -1,5 +1,6 @@
 package io.sluicemq.management.http.route;
 
+import io.sluicemq.base.ImmutableCopy;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.io.OutputStream;
@@ -95,7 +96,7 @@ public record ApiResponse(
     public ApiResponse withHeader(String name, String value) {
         Map<String, String> more = new LinkedHashMap<>(headers);
         more.put(name, value);
-        return new ApiResponse(status, contentType, bytes, Map.copyOf(more), writer);
+        return new ApiResponse(status, contentType, bytes, ImmutableCopy.ofMap(more), writer);
     }
 
     /** Returns the whole body, consuming {@link #writer} if there is one. */

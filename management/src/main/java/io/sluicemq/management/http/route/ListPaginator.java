@@ -1,5 +1,6 @@
 package io.sluicemq.management.http.route;
 
+import io.sluicemq.base.ImmutableCopy;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.LinkedHashMap;
@@ -98,7 +99,7 @@ public final class ListPaginator<T> {
             return page.of(load.apply(page.items()).stream().sorted(details.order(call)).toList())
                     .toResponse(row::apply, columns);
         }
-        Set<String> ids = Set.copyOf(call.texts("ids"));
+        Set<String> ids = ImmutableCopy.ofSet(call.texts("ids"));
         if (ids.isEmpty()) {
             Function<T, Comparable<?>> key = sortKey(call);
             return ApiResponse.chunkedJson(out -> ApiJson.writeArray(out, all,

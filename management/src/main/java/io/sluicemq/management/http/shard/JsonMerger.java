@@ -1,8 +1,8 @@
 package io.sluicemq.management.http.shard;
 
+import io.sluicemq.base.MixedKeyMap;
 import io.sluicemq.management.http.route.ApiJson;
 import io.sluicemq.management.http.route.CommonJsonFields;
-import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
@@ -93,7 +93,7 @@ final class JsonMerger {
             }
             return longer;
         }
-        Map<Object, JsonNode> merged = new LinkedHashMap<>();
+        Map<Object, JsonNode> merged = new MixedKeyMap<>();
         for (JsonNode each : first.addAll(other)) {
             merged.merge(each.isObject() ? IDENTITY.stream().map(each::get).toList() : each, each,
                     (known, next) -> known.isObject() ? merge("", known, next) : known);

@@ -9,6 +9,7 @@ import io.sluicemq.api.admin.LimitsView;
 import io.sluicemq.api.admin.MessageRates;
 import io.sluicemq.api.admin.QueueDescriptor;
 import io.sluicemq.api.admin.QueueView;
+import io.sluicemq.base.ImmutableCopy;
 import io.sluicemq.management.http.route.ApiRequest;
 import java.util.ArrayList;
 import java.util.Comparator;
@@ -16,7 +17,6 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.PriorityQueue;
-import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.Consumer;
 import java.util.function.Function;
@@ -132,12 +132,12 @@ public final class BrokerSnapshotCache {
                     .add(view));
             Map<String, QueueSummary> found = new HashMap<>();
             builders.forEach((host, builder) -> found.put(host, builder.sum()));
-            return Map.copyOf(found);
+            return ImmutableCopy.ofMap(found);
         });
     }
 
     public VirtualHostTotals totals(ApiRequest call, List<String> hosts) {
-        totals.keySet().retainAll(Set.copyOf(broker.virtualHosts()));
+        totals.keySet().retainAll(ImmutableCopy.ofSet(broker.virtualHosts()));
         VirtualHostTotals sum = new VirtualHostTotals();
         for (String host : hosts) {
             var cache = totals.computeIfAbsent(host, _ -> new SingleFlightCache<>(System::nanoTime));

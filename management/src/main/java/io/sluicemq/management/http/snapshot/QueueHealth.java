@@ -5,9 +5,9 @@ import io.sluicemq.api.admin.QueueView;
 import io.sluicemq.api.admin.ServerAdmin;
 import io.sluicemq.api.link.LinkState;
 import io.sluicemq.api.link.LinkStatus;
+import io.sluicemq.base.MixedKeyMap;
 import io.sluicemq.management.http.route.ApiRequest;
 import java.util.ArrayList;
-import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.TreeSet;
@@ -21,7 +21,7 @@ public record QueueHealth(Map<List<String>, List<String>> links) {
 
     /** Reads the links of the caller's virtual hosts. */
     public static QueueHealth of(ApiRequest call, ServerAdmin server) {
-        Map<List<String>, List<String>> links = new HashMap<>();
+        Map<List<String>, List<String>> links = new MixedKeyMap<>();
         for (LinkStatus entry : call.await(server.links().status())) {
             List<String> queues = entry.destinations().isEmpty() && entry.state() != LinkState.FLOWING
                     ? List.of("")

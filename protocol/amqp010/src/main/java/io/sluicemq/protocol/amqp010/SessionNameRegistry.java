@@ -1,5 +1,6 @@
 package io.sluicemq.protocol.amqp010;
 
+import io.sluicemq.base.KeyOrder;
 import io.sluicemq.base.Loop;
 import java.util.HashMap;
 import java.util.Map;
@@ -12,7 +13,12 @@ import java.util.function.Consumer;
 final class SessionNameRegistry {
 
     /** A session's identity. {@code name} has one character per byte. */
-    record Key(String virtualHost, String user, String name) {}
+    record Key(String virtualHost, String user, String name) implements Comparable<Key> {
+        @Override
+        public int compareTo(Key other) {
+            return KeyOrder.compareComponents(this, other);
+        }
+    }
 
     private final Loop home;
     private final Map<Key, Integer> attachments = new HashMap<>();

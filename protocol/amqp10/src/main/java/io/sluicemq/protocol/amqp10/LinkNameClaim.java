@@ -1,5 +1,6 @@
 package io.sluicemq.protocol.amqp10;
 
+import io.sluicemq.base.KeyOrder;
 import io.sluicemq.base.Loop;
 
 /**
@@ -11,7 +12,13 @@ import io.sluicemq.base.Loop;
 record LinkNameClaim(Key key, Loop loop, Listener listener) {
 
     /** Identifies a link between two containers (§2.6.1), scoped by user and virtual host. */
-    record Key(String virtualHost, String user, String container, String name, boolean fromPeer) {}
+    record Key(String virtualHost, String user, String container, String name, boolean fromPeer)
+            implements Comparable<Key> {
+        @Override
+        public int compareTo(Key other) {
+            return KeyOrder.compareComponents(this, other);
+        }
+    }
 
     /** Called on the connection's event loop. */
     interface Listener {

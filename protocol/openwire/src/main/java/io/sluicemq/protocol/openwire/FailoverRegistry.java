@@ -1,5 +1,6 @@
 package io.sluicemq.protocol.openwire;
 
+import io.sluicemq.base.KeyOrder;
 import io.sluicemq.base.Loop;
 import io.sluicemq.protocol.common.connection.ProtocolConnection;
 import java.util.ArrayList;
@@ -13,7 +14,12 @@ import java.util.Objects;
  * subscriptions and temporary destinations. The state is confined to the home loop; any loop may call the methods.
  */
 final class FailoverRegistry {
-    record Key(String virtualHost, String user, String connectionId) {}
+    record Key(String virtualHost, String user, String connectionId) implements Comparable<Key> {
+        @Override
+        public int compareTo(Key other) {
+            return KeyOrder.compareComponents(this, other);
+        }
+    }
 
     private record Claim(ProtocolConnection connection, Runnable granted) {
         void grant() {

@@ -3,6 +3,7 @@ package io.sluicemq.protocol.stomp;
 import io.sluicemq.api.topology.AddressOperations;
 import io.sluicemq.api.topology.PublishDestination;
 import io.sluicemq.api.topology.TopologyOperations;
+import io.sluicemq.base.KeyOrder;
 import io.sluicemq.protocol.common.address.DestinationSyntax;
 import io.sluicemq.protocol.common.conversion.QpidAddressConverter;
 import java.util.List;
@@ -14,7 +15,7 @@ import org.jspecify.annotations.Nullable;
  *
  * @param key the routing or binding key for an exchange; otherwise null
  */
-record StompDestination(Kind kind, String name, @Nullable String key) {
+record StompDestination(Kind kind, String name, @Nullable String key) implements Comparable<StompDestination> {
 
     enum Kind {
         QUEUE("/queue/"),
@@ -133,5 +134,10 @@ record StompDestination(Kind kind, String name, @Nullable String key) {
         boolean escaped = kind == Kind.EXCHANGE || kind == Kind.EXISTING_QUEUE;
         return kind.prefix() + (escaped ? name.replace("/", "%2F") : name)
                 + (key == null || key.isEmpty() ? "" : "/" + key);
+    }
+
+    @Override
+    public int compareTo(StompDestination other) {
+        return KeyOrder.compareComponents(this, other);
     }
 }

@@ -47,6 +47,7 @@ import io.sluicemq.api.topology.SubscriptionQueueName;
 import io.sluicemq.api.topology.TopologyOperations.BindingSpec;
 import io.sluicemq.api.topology.TopologyOperations.ExchangeSpec;
 import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
+import io.sluicemq.base.MixedKeyMap;
 import io.sluicemq.base.option.ConfigLocation;
 import io.sluicemq.base.option.ConfigProblem;
 import io.sluicemq.base.option.ConfigSectionList;
@@ -74,7 +75,7 @@ public final class DeclarationReader {
     private final Map<String, QueueSpec> queues = new LinkedHashMap<>();
     private final List<BindingSpec> bindings = new ArrayList<>();
     private final List<PolicyDefinition> policies = new ArrayList<>();
-    private final Map<Object, ConfigLocation> locations = new HashMap<>();
+    private final Map<Object, ConfigLocation> locations = new MixedKeyMap<>();
 
     private DeclarationReader(String host, List<ConfigProblem> problems) {
         this.host = host;

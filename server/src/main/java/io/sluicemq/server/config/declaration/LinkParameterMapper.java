@@ -15,6 +15,7 @@ import io.sluicemq.api.link.ShovelOptions;
 import io.sluicemq.api.topology.PublishDestination;
 import io.sluicemq.api.topology.TopologyOperations.BindingSpec;
 import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
+import io.sluicemq.base.ImmutableCopy;
 import io.sluicemq.base.PercentEncoding;
 import io.sluicemq.base.WildcardPattern;
 import io.sluicemq.base.option.NameOptionType;
@@ -202,7 +203,7 @@ public final class LinkParameterMapper {
         return new LinkConfig(name(), parameter.virtualHost(),
                 peer(brokers, queue.isEmpty() ? null : "/queues/" + PercentEncoding.encode(queue)), policy,
                 null, null,
-                new PolicySelection(policies, parameter.name(), Map.copyOf(arguments), shortText("exchange"),
+                new PolicySelection(policies, parameter.name(), ImmutableCopy.ofMap(arguments), shortText("exchange"),
                         trustsUserId));
     }
 

@@ -5,6 +5,7 @@ import io.sluicemq.api.admin.LinkParameter;
 import io.sluicemq.api.admin.PolicyDefinition;
 import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
 import io.sluicemq.api.users.PermissionPatterns;
+import io.sluicemq.base.ImmutableCopy;
 import io.sluicemq.base.option.NameOptionType;
 import io.sluicemq.broker.engine.Features;
 import io.sluicemq.broker.settings.AddressPolicy;
@@ -115,7 +116,7 @@ public final class PolicyMapper {
         if (error instanceof BrokerError.InvalidArgument invalid) {
             throw new IllegalArgumentException("invalid " + invalid.argument().substring(2) + ": " + invalid.reason());
         }
-        return Map.copyOf(arguments);
+        return ImmutableCopy.ofMap(arguments);
     }
 
     /** Returns the length of the text that counts against the limit. */

@@ -1,6 +1,7 @@
 package io.sluicemq.server.config.user;
 
 import io.sluicemq.api.users.AccountKind;
+import io.sluicemq.base.ImmutableCopy;
 import io.sluicemq.base.option.ConfigLocation;
 import io.sluicemq.base.option.ConfigProblem;
 import io.sluicemq.base.option.ConfigValues;
@@ -11,7 +12,6 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
-import java.util.Set;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
@@ -69,7 +69,7 @@ public record ConfiguredAccounts(List<UserConfig> users, List<UserConfig> groups
                 users.add(new UserConfig(
                         name.get(),
                         password.orElse(null),
-                        allowed.map(Set::copyOf).orElse(null),
+                        allowed.map(ImmutableCopy::ofSet).orElse(null),
                         section.get(UserConfigKeys.USER_LOOPBACK_ONLY),
                         section.find(UserConfigKeys.USER_ROLE),
                         inGroups || section.has(UserConfigKeys.USER_PERMISSIONS)

@@ -1,5 +1,6 @@
 package io.sluicemq.protocol.amqp091.codec;
 
+import io.sluicemq.base.ImmutableCopy;
 import java.lang.reflect.Field;
 import java.util.HashMap;
 import java.util.Locale;
@@ -117,6 +118,6 @@ public final class MethodId {
                 throw new IllegalStateException("a public constant is not accessible", e);
             }
         }
-        return Map.copyOf(names);
+        return ImmutableCopy.ofMap(names);
     }
 }

@@ -7,6 +7,7 @@ import io.sluicemq.api.value.Described;
 import io.sluicemq.api.value.Symbol;
 import io.sluicemq.api.value.UnsignedInteger;
 import io.sluicemq.api.value.UnsignedLong;
+import io.sluicemq.base.MixedKeyMap;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.Arrays;
@@ -101,7 +102,7 @@ final class Amqp10ValueDecoder {
 
     private static Map<@Nullable Object, @Nullable Object> map(byte[] bytes, int at, int width) {
         int count = number(bytes, at + width, width);
-        Map<@Nullable Object, @Nullable Object> map = new LinkedHashMap<>();
+        Map<@Nullable Object, @Nullable Object> map = new MixedKeyMap<>();
         int item = at + 2 * width;
         for (int i = 0; i < count; i += 2) {
             int value = EncodedValueReader.end(bytes, item);

@@ -1,13 +1,14 @@
 package io.sluicemq.protocol.amqp10.terminus;
 
 import io.sluicemq.api.BrokerError;
+import io.sluicemq.base.KeyOrder;
 import io.sluicemq.protocol.common.ClientError;
 import org.apache.qpid.protonj2.types.Symbol;
 import org.apache.qpid.protonj2.types.transport.AmqpError;
 import org.apache.qpid.protonj2.types.transport.ErrorCondition;
 
 /** An error for a detach frame or rejected outcome (part 2, §2.8.14): a condition and a human-readable description. */
-public record Amqp10Error(Symbol condition, String description) {
+public record Amqp10Error(Symbol condition, String description) implements Comparable<Amqp10Error> {
 
     static Amqp10Error invalid(String description) {
         return new Amqp10Error(AmqpError.INVALID_FIELD, description);
@@ -31,5 +32,10 @@ public record Amqp10Error(Symbol condition, String description) {
 
     public ErrorCondition toCondition() {
         return new ErrorCondition(condition, description);
+    }
+
+    @Override
+    public int compareTo(Amqp10Error other) {
+        return KeyOrder.compareComponents(this, other);
     }
 }

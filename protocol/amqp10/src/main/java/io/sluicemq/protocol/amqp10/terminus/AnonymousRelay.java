@@ -4,6 +4,7 @@ import io.sluicemq.api.consumer.ConsumerOperations.ReplyAddress;
 import io.sluicemq.api.session.ConnectionMemory;
 import io.sluicemq.api.topology.PublishDestination;
 import io.sluicemq.api.topology.Route;
+import io.sluicemq.base.KeyOrder;
 import io.sluicemq.base.LoopOwned;
 import java.util.ArrayList;
 import java.util.EnumMap;
@@ -34,7 +35,12 @@ public final class AnonymousRelay implements ResolvedTarget {
     /** The callbacks of lookups in flight, in request order. */
     private final Map<LookupKey, List<TerminusCallback<PublishDestination>>> waiting = new HashMap<>();
 
-    private record LookupKey(String to, DestinationKind kind) {}
+    private record LookupKey(String to, DestinationKind kind) implements Comparable<LookupKey> {
+        @Override
+        public int compareTo(LookupKey other) {
+            return KeyOrder.compareComponents(this, other);
+        }
+    }
 
     AnonymousRelay(Target response, DestinationResolver destinations, ConnectionMemory memory) {
         this.memory = memory;

@@ -13,6 +13,7 @@ import io.sluicemq.api.message.Message;
 import io.sluicemq.api.message.PortableMessage;
 import io.sluicemq.api.message.PortableMessage.Body;
 import io.sluicemq.base.InFlightResults;
+import io.sluicemq.base.KeyOrder;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
 import java.nio.ByteBuffer;
@@ -41,7 +42,13 @@ public final class BodyConversion implements BodyReader.Listener {
     private static final InFlightResults<Key, Result> RESULTS = new InFlightResults<>();
 
     /** @param body the chunks or the array */
-    private record Key(Object body, BodyCodec target, long maxBytes, @Nullable String skipReason) {}
+    private record Key(Object body, BodyCodec target, long maxBytes, @Nullable String skipReason)
+            implements Comparable<Key> {
+        @Override
+        public int compareTo(Key other) {
+            return KeyOrder.compareComponents(this, other);
+        }
+    }
 
     /** A body, or without one the reason for the failure. */
     private record Result(@Nullable ChunkedBody body, int offset, @Nullable Plan plan, @Nullable String problem) {}

@@ -5,11 +5,11 @@ import static java.util.Objects.requireNonNull;
 import io.sluicemq.api.message.PortableMessage;
 import io.sluicemq.api.message.PortableMessage.Body;
 import io.sluicemq.api.value.Binary;
+import io.sluicemq.base.MixedKeyMap;
 import java.io.ByteArrayOutputStream;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.Arrays;
-import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
@@ -23,7 +23,7 @@ public sealed class BodyOutput permits BodyPreview {
     private final BodyEncoder encoder;
     final boolean isMap;
     final boolean isCollection;
-    final Map<@Nullable Object, @Nullable Object> entries = new LinkedHashMap<>();
+    final Map<@Nullable Object, @Nullable Object> entries = new MixedKeyMap<>();
     final List<@Nullable Object> elements = new ArrayList<>();
 
     /** The encoded length of each long value, in four bytes. */

@@ -2,6 +2,7 @@ package io.sluicemq.protocol.openwire.codec;
 
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.session.XaId;
+import io.sluicemq.base.KeyOrder;
 import io.sluicemq.protocol.common.address.JmsDestination;
 import io.sluicemq.protocol.common.producer.StoredBody;
 import java.util.Map;
@@ -13,10 +14,15 @@ public sealed interface OpenWireCommand {
     record CommandEnvelope(int id, boolean responseRequired, int sizeBytes, OpenWireCommand command) {}
 
     /** Identifies a producer or consumer. Its connection ID is ignored, so a client cannot name another's objects. */
-    record SessionMemberId(long session, long value) {
+    record SessionMemberId(long session, long value) implements Comparable<SessionMemberId> {
         @Override
         public String toString() {
             return session + ":" + value;
+        }
+
+        @Override
+        public int compareTo(SessionMemberId other) {
+            return KeyOrder.compareComponents(this, other);
         }
     }
 
