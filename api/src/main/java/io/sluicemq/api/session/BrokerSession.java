@@ -136,6 +136,12 @@ public interface BrokerSession extends ConnectionIdentity {
         /** Announces an acknowledgement that the protocol passes to {@link #settle} only when it commits. */
         default void expectSettlement(Delivery delivery) {}
 
+        /**
+         * Sets the action that runs, in a task of its own, whenever the commit has started to wait for capacity, an alarm,
+         * a rate limit or the journal. A later publish that needs the same then waits behind the commit.
+         */
+        default void whenBlocked(Runnable action) {}
+
         /** Applies all work. If any queue rejects its messages, nothing is applied and the callback fails. */
         void commit(Callback<@Nullable Void> callback);
     }

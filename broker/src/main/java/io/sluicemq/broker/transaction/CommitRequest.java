@@ -243,6 +243,13 @@ final class CommitRequest extends NetAdmissionRequest implements PublishDeferrer
     }
 
     @Override
+    protected void onBlocked(@Nullable CapacityAccount full) {
+        if (isParked()) {
+            transaction.notifyBlocked(full == null ? storage.loop() : full.home());
+        }
+    }
+
+    @Override
     protected void onRejected(BrokerError error) {
         buffer.discard();
         callback.onFailure(error);

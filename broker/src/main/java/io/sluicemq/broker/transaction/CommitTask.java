@@ -136,6 +136,7 @@ final class CommitTask implements Runnable {
                 request.batches().keySet().stream().map(QueueProxy::queue).toList(),
                 session, true);
         request.buffer().onAbort(this::abort);
+        request.transaction().notifyBlocked(storage.loop());
         // Records the route for the alarms, whose timeout aborts a commit that waits for its own journal space.
         session.onCommitAwaitsJournal(RoutingResult.of(request.targets()));
     }

@@ -9,6 +9,7 @@ import io.sluicemq.api.producer.PendingPublishResult;
 import io.sluicemq.api.producer.Producer;
 import io.sluicemq.api.producer.PublishResult;
 import io.sluicemq.api.session.BrokerSession.Transaction;
+import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.base.resource.Resource;
 import io.sluicemq.base.resource.Share;
@@ -95,6 +96,8 @@ public final class LocalTransaction implements Transaction {
     /** Set if an XA branch takes over the admitted commit. */
     private @Nullable Consumer<AdmittedTransaction> onAdmitted;
 
+    private @Nullable Runnable onBlocked;
+
     /** The policies under which a full address fails the commit instead. */
     private Set<AddressFullPolicy> declined = Set.of();
 
@@ -127,6 +130,19 @@ public final class LocalTransaction implements Transaction {
 
     Set<AddressFullPolicy> declined() {
         return declined;
+    }
+
+    @Override
+    public void whenBlocked(Runnable action) {
+        onBlocked = action;
+    }
+
+    /** Runs the action after a round trip to the loop of the gate, which has the commit's request by then. */
+    void notifyBlocked(Loop gate) {
+        if (onBlocked instanceof Runnable action) {
+            Loop loop = here.loop();
+            loop.execute(() -> loop.send(gate, () -> gate.send(loop, action)));
+        }
     }
 
     @Override

@@ -130,7 +130,9 @@ final class StompConnection extends ProtocolConnection {
 
     void onFrame(StompFrame frame) {
         if (channel != null) {
-            channel.submit(frame.receipt(), frame.sizeBytes(), request -> channel().execute(frame, request));
+            // A waiting body in the journal counts like one in memory, so that queued frames cannot fill the disk.
+            channel.submit(frame.receipt(), Math.max(frame.sizeBytes(), frame.stored().length()),
+                    request -> channel().execute(frame, request));
         } else {
             connect(frame); // the protocol's signature is this frame's command
         }

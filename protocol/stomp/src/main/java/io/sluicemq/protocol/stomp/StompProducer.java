@@ -5,49 +5,25 @@ import io.sluicemq.api.Completion;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.producer.PublishRefusal;
 import io.sluicemq.api.topology.Route;
-import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.protocol.common.connection.CommandQueue;
 import io.sluicemq.protocol.common.connection.ParkingProducer;
-import io.sluicemq.protocol.common.producer.StoredBody;
-import java.util.ArrayDeque;
 import java.util.ArrayList;
-import java.util.HashSet;
 import java.util.List;
 import java.util.Objects;
-import java.util.Set;
-import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /**
  * Publishes a connection's messages. STOMP has no credit, so a message for a full address is parked and only its receipt
  * is withheld. Receipts can therefore overtake each other.
- *
- * <p>Sends and commits pass through a backlog, in which they wait for an earlier commit while the connection's other
- * frames continue.
  */
 @LoopOwned
-final class StompProducer extends ParkingProducer implements CommandQueue.Handler<StompProducer.Step> {
-
-    record Step(int sizeBytes, Runnable action) {}
-
-    /** A commit that takes longer is assumed to be blocked, and later messages overtake it. */
-    private static final long COMMIT_WAIT_NANOS = TimeUnit.SECONDS.toNanos(1);
-
-    private static final int MAX_BLOCKED_COMMITS = 16;
-    private static final int COMMIT_BYTES = 256;
+final class StompProducer extends ParkingProducer {
 
     private final StompConnection connection;
     private final StompDestinations destinations;
     private final StompSubscriptions subscriptions;
-    private final CommandQueue<Step> backlog;
-
-    /** The transactions whose commit waits in the backlog. */
-    private final Set<StompTransaction> committing = new HashSet<>(0);
-
-    /** The bodies of the messages in the backlog, in order. */
-    private final ArrayDeque<StoredBody> queuedBodies = new ArrayDeque<>(0);
 
     /** The latest destination that had one route, and its type. */
     private record Resolved(String name, @Nullable String type, List<Route> routes) {}
@@ -63,7 +39,6 @@ final class StompProducer extends ParkingProducer implements CommandQueue.Handle
         this.connection = connection;
         this.destinations = destinations;
         this.subscriptions = subscriptions;
-        this.backlog = new CommandQueue<>(connection, this);
     }
 
     void send(StompFrame frame, @Nullable StompTransaction transaction, StompRequest request) {
@@ -104,28 +79,10 @@ final class StompProducer extends ParkingProducer implements CommandQueue.Handle
         StompSend send = new StompSend(frame, connection);
         Completion completion = completionOf(receipt);
         for (Route route : targets) {
-            Message message = send.toMessage(route.current());
-            if (backlog.mustWait()) {
-                enqueue(message, frame, transaction, completion);
-            } else {
-                publishOne(frame.stored().attachTo(message), transaction, completion);
-            }
+            publishOne(frame.stored().attachTo(send.toMessage(route.current())), transaction, completion);
         }
         frame.stored().release();
         completion.seal();
-    }
-
-    /** A waiting body in the journal counts like one in memory, so that the backlog cannot fill the disk. */
-    private void enqueue(Message message, StompFrame frame, @Nullable StompTransaction transaction,
-            Completion completion) {
-        StoredBody body = frame.stored().newReference();
-        queuedBodies.add(body);
-        completion.addPending();
-        backlog.enqueue(new Step(Math.max(frame.sizeBytes(), body.length()), () -> {
-            publishOne(body.attachTo(message), transaction, completion);
-            queuedBodies.removeFirst().release();
-            completion.succeed(loop());
-        }));
     }
 
     private void publishOne(Message message, @Nullable StompTransaction transaction, Completion completion) {
@@ -153,45 +110,52 @@ final class StompProducer extends ParkingProducer implements CommandQueue.Handle
         });
     }
 
-    void commit(StompTransaction transaction, @Nullable String receipt) {
-        Completion completion = completionOf(receipt);
-        committing.add(transaction);
-        backlog.submit(new Step(COMMIT_BYTES, () -> {
-            committing.remove(transaction);
-            if (transaction.isOpen()) {
-                new Commit().start(transaction, completion);
-            } else {
-                completion.fail(loop(), new BrokerError.Unavailable("a message of the transaction was refused"));
-            }
-        }));
+    void commit(StompTransaction transaction, StompRequest request) {
+        Completion completion = completionOf(request.receipt());
+        if (transaction.isOpen()) {
+            new Commit(request.commands(), transaction.queuedBytes()).start(transaction, completion);
+        } else {
+            completion.fail(loop(), new BrokerError.Unavailable("a message of the transaction was refused"));
+        }
     }
 
-    /** Keeps later messages behind a commit, unless it is blocked: they may be for other addresses. */
+    /** Keeps later frames behind a commit until it is complete or blocked. An acknowledgement may be what unblocks it. */
     private final class Commit {
-        private boolean blocked;
+        private final CommandQueue<?> commands;
+        private final int queuedBytes;
         private boolean overtaken;
+        private boolean complete;
+
+        Commit(CommandQueue<?> commands, int queuedBytes) {
+            this.commands = commands;
+            this.queuedBytes = queuedBytes;
+        }
 
         void start(StompTransaction transaction, Completion completion) {
-            backlog.beginRequest();
-            Loop.Timer timer = loop().schedule(COMMIT_WAIT_NANOS, () -> {
-                blocked = true;
-                overtaken = ++blockedCommits <= MAX_BLOCKED_COMMITS;
-                if (overtaken) {
-                    backlog.endRequest();
-                }
-            });
-            transaction.commit(error -> {
-                timer.cancel();
-                blockedCommits -= blocked ? 1 : 0;
+            commands.beginRequest();
+            transaction.commit(this::onBlocked, error -> {
+                complete = true;
+                blockedCommits -= overtaken ? 1 : 0;
                 if (error == null) {
                     completion.seal();
                 } else {
                     completion.fail(loop(), error);
                 }
-                if (!overtaken) {
-                    backlog.endRequest();
+                if (overtaken) {
+                    commands.addOvertakenBytes(-queuedBytes);
+                } else {
+                    commands.endRequest();
                 }
             });
+        }
+
+        private void onBlocked() {
+            if (!complete && !overtaken) {
+                overtaken = true;
+                blockedCommits++;
+                commands.addOvertakenBytes(queuedBytes);
+                commands.endRequest();
+            }
         }
     }
 
@@ -204,27 +168,9 @@ final class StompProducer extends ParkingProducer implements CommandQueue.Handle
         return parkedMessages() > 0 || blockedCommits > 0 || connection.inbound().hasAlarm();
     }
 
-    void resume() {
-        backlog.drain();
-    }
-
-    /** Discards the backlog, because the connection has closed. */
     void end() {
         ended = true;
         release();
-        backlog.release(() -> {});
-        queuedBodies.forEach(StoredBody::release);
-        committing.forEach(StompTransaction::rollback);
-    }
-
-    @Override
-    public int sizeBytes(Step step) {
-        return step.sizeBytes();
-    }
-
-    @Override
-    public void process(Step step) {
-        step.action().run();
     }
 
     @Override

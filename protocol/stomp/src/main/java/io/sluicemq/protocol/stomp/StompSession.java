@@ -12,7 +12,7 @@ import java.util.Objects;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
-/** Executes the frames of an open connection in order. A frame waits while an earlier one creates a destination. */
+/** Executes the frames of an open connection in order. A frame waits while an earlier one creates a destination or commits. */
 @LoopOwned
 final class StompSession implements ProtocolChannel, CommandQueue.Handler<StompSession.Command> {
 
@@ -53,7 +53,7 @@ final class StompSession implements ProtocolChannel, CommandQueue.Handler<StompS
             case "UNSUBSCRIBE" -> subscriptions.unsubscribe(frame, request);
             case "ACK", "NACK" -> subscriptions.acknowledge(frame, transactionOf(frame), producer);
             case "BEGIN" -> begin(frame);
-            case "COMMIT" -> producer.commit(end(frame), frame.receipt());
+            case "COMMIT" -> producer.commit(end(frame), request);
             case "ABORT" -> {
                 end(frame).rollback();
                 request.complete();
@@ -114,7 +114,6 @@ final class StompSession implements ProtocolChannel, CommandQueue.Handler<StompS
 
     @Override
     public void resume() {
-        producer.resume();
         commands.drain();
     }
 

@@ -18,11 +18,14 @@ import org.jspecify.annotations.Nullable;
 final class StompTransaction implements TransactionalPublisher {
 
     private static final int HEAP_BYTES = 2560;
+    /** A single blocked commit must not pause reading. The broker limits the memory of its messages separately. */
+    private static final int MAX_QUEUED_BYTES = 16 << 10;
 
     private final StompConnection connection;
     private final BrokerSession.Transaction work;
     private final List<StompConsumer.Unacknowledged> settled = new ArrayList<>(0);
     private final List<Delivery> deadLettered = new ArrayList<>(0);
+    private int queuedBytes = 256;
     private boolean open = true;
 
     StompTransaction(StompConnection connection) {
@@ -38,7 +41,13 @@ final class StompTransaction implements TransactionalPublisher {
 
     @Override
     public PublishResult publish(Message message) {
+        queuedBytes = (int) Math.min(MAX_QUEUED_BYTES, (long) queuedBytes + message.sizeBytes());
         return work.publish(message);
+    }
+
+    /** Returns what a blocked commit counts towards the connection's limit on queued commands. */
+    int queuedBytes() {
+        return queuedBytes;
     }
 
     void settle(List<StompConsumer.Unacknowledged> entries, Delivery.Outcome outcome) {
@@ -53,9 +62,10 @@ final class StompTransaction implements TransactionalPublisher {
     }
 
     /** @param done receives the error, or null */
-    void commit(Consumer<@Nullable BrokerError> done) {
+    void commit(Runnable onBlocked, Consumer<@Nullable BrokerError> done) {
         end();
         connection.beginCleanup();
+        work.whenBlocked(onBlocked);
         work.commit(Callback.then(() -> {
             deadLettered.forEach(delivery -> delivery.settle(Delivery.Outcome.DEAD_LETTERED));
             settled.forEach(StompConsumer.Unacknowledged::forget);

@@ -134,6 +134,32 @@ class StompConnectionTest {
     }
 
     @Test
+    void shouldLetFramesOvertakeABlockedCommitAtOnceAndKeepTheOrderOfItsQueue() {
+        StompWireClient client = connect();
+        String small = "|destination:/queue/" + InMemoryBroker.SMALL_QUEUE;
+
+        assertThat(client.send("SEND" + small + "||a", "BEGIN|transaction:t", "SEND|transaction:t" + small + "||b",
+                "COMMIT|transaction:t|receipt:1", "SEND" + small + "||c", SEND + "|receipt:2"))
+                .containsExactly("RECEIPT 2");
+        assertThat(client.send("SUBSCRIBE|id:s" + small)).contains("RECEIPT 1").containsSubsequence("a", "b", "c");
+    }
+
+    @Test
+    void shouldKeepAMessageBehindACommitThatWaitsForTheDisk() {
+        StompWireClient client = connect();
+        client.send(SUBSCRIBE);
+
+        broker.withStalledDisk(() -> {
+            assertThat(client.send("BEGIN|transaction:t", SEND + "|transaction:t|persistent:true||a",
+                    "COMMIT|transaction:t", SEND + "|receipt:1||b")).doesNotContain("b");
+            broker.advance(Duration.ofSeconds(5));
+            assertThat(client.receive()).map(Frame::summary).doesNotContain("b");
+        });
+
+        assertThat(client.receive()).map(Frame::summary).contains("b");
+    }
+
+    @Test
     void shouldWithholdOnlyTheReceiptsOfAFullQueue() {
         StompWireClient client = connect();
         String small = "|destination:/queue/" + InMemoryBroker.SMALL_QUEUE;

@@ -141,6 +141,11 @@ public final class CommandQueue<C> {
         }
     }
 
+    /** Counts a blocked request that later commands have overtaken as a queued command; negative when it ends. */
+    public void addOvertakenBytes(int deltaBytes) {
+        connection.inbound().onCommandsQueued(deltaBytes);
+    }
+
     /** Discards the queued commands of a closed channel and runs {@code cleanup}, which may begin requests. */
     public void release(Runnable cleanup) {
         releasing = true;
