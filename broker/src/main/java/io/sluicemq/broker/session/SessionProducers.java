@@ -69,8 +69,7 @@ import org.jspecify.annotations.Nullable;
 @LoopOwned
 public final class SessionProducers
         implements ProducerOperations, CreditReservation.Owner, LocalTransaction.Owner, PublishHandler.Owner,
-        InputBudget.Client,
-        ConnectionPermit.Session {
+        InputBudget.Client, ConnectionPermit.Session {
 
     private static final int CONGESTED_READ_BYTES = 4096;
 
@@ -237,7 +236,7 @@ public final class SessionProducers
     @Override
     public boolean transactionsExceedShare() {
         return transactions.exceedsMemoryShare()
-                || (memory.alarms().blocksAllProducers() && transactionBytes() > fairShareBytes());
+                || (memory.alarms().blocksAllProducers() && transactionBytes() > inputShareBytes(false));
     }
 
     @Override
@@ -655,16 +654,8 @@ public final class SessionProducers
     }
 
     @Override
-    public long parkingLimitBytes() {
-        // Most connections park nothing, so an equal share applies only when memory is short.
-        return memory.input().isTight() || memory.holders().isReserveLow()
-                ? fairShareBytes()
-                : memory.fairShareBytes(1, false);
-    }
-
-    @Override
-    public long fairShareBytes() {
-        return memory.fairShareBytes(registry.all().size(), alarm.isBlocked());
+    public long inputShareBytes(boolean spooling) {
+        return memory.inputShareBytes(spooling, alarm.isBlocked());
     }
 
     @Override

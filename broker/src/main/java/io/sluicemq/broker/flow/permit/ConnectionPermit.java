@@ -48,11 +48,8 @@ public final class ConnectionPermit implements Permit, InputReport {
     /** The state of the broker's resources as it concerns one session. */
     public interface Session {
 
-        /** Returns the budget for input, divided among the connections of the event loop. */
-        long fairShareBytes();
-
-        /** Returns the whole budget of the event loop while memory is plentiful, and otherwise the fair share. */
-        long parkingLimitBytes();
+        /** Returns the session's share of the budget for input, which is larger while it spools its publishes. */
+        long inputShareBytes(boolean spooling);
 
         /** Returns the size of a read while memory is short or the event loops are congested. */
         int maxReadBytes();
@@ -158,7 +155,7 @@ public final class ConnectionPermit implements Permit, InputReport {
      */
     long limitBytes(boolean canStop) {
         return Math.min(canStop || usesDisk ? LARGE_WINDOW_BYTES : SMALL_WINDOW_BYTES,
-                usesDisk ? session.parkingLimitBytes() : session.fairShareBytes());
+                session.inputShareBytes(usesDisk));
     }
 
     private long limitBytes() {

@@ -58,11 +58,8 @@ public final class PublishHandler {
 
         Share share(Resource resource);
 
-        /** Returns the session's part of the memory for input. */
-        long fairShareBytes();
-
-        /** Returns the memory that its spooled publishes may use. */
-        long parkingLimitBytes();
+        /** Returns the session's share of the budget for input, which is larger while it spools its publishes. */
+        long inputShareBytes(boolean spooling);
 
         /** Pauses (true) or resumes the connection's input while the broker works on a message. Calls may nest. */
         void yieldInput(boolean yielding);

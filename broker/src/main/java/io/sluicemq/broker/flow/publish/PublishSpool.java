@@ -101,7 +101,7 @@ public final class PublishSpool {
         }
         long maxBytes = memory.input().isTight()
                 ? 0
-                : Math.min(producer.maxResidentBytes(), session.fairShareBytes() / 4);
+                : Math.min(producer.maxResidentBytes(), session.inputShareBytes(false) / 4);
         return session.admission().blockedBytes() + message.sizeBytes() > maxBytes;
     }
 
@@ -126,7 +126,7 @@ public final class PublishSpool {
     }
 
     private long batchBytes() {
-        return Math.min(BATCH_BYTES, session.parkingLimitBytes() / 4);
+        return Math.min(BATCH_BYTES, session.inputShareBytes(true) / 4);
     }
 
     /** Adds a publish that has acquired its allowance to the next batch. */

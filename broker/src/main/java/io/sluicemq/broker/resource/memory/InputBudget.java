@@ -39,7 +39,7 @@ public final class InputBudget {
 
     private static final int MIN_READ_BYTES = 2048;
     private static final int CHARGE_STEPS = 64;
-    private static final long MIN_SHARE_BYTES = 4096;
+    static final long MIN_SHARE_BYTES = 4096;
     /** The memory that a connection needs to complete one message or chunk: a frame and a body buffer. */
     private static final long TURN_BYTES = 256 << 10;
     private static final long SWEEP_DELAY_NANOS = TimeUnit.MILLISECONDS.toNanos(20);
@@ -151,9 +151,14 @@ public final class InputBudget {
         }
     }
 
+    /** Returns the equal share of a connection, or the whole budget for one that may be treated as alone. */
+    long equalShareBytes(boolean alone) {
+        return alone ? limitBytes : limitBytes / Math.max(1, accounts);
+    }
+
     /** Connections that arrived early may hold larger shares, so the share is minimal once those add up too far. */
     private long shareBytes() {
-        return usedBytes > 2 * limitBytes ? MIN_SHARE_BYTES : Math.max(MIN_SHARE_BYTES, limitBytes / accounts);
+        return usedBytes > 2 * limitBytes ? MIN_SHARE_BYTES : Math.max(MIN_SHARE_BYTES, equalShareBytes(false));
     }
 
     private boolean hasFreeTurn(Tenant tenant, User user) {

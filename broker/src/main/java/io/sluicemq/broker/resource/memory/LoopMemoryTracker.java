@@ -17,7 +17,6 @@ import org.jspecify.annotations.Nullable;
 public final class LoopMemoryTracker {
 
     private static final long REPORT_THRESHOLD_BYTES = 64L << 10;
-    private static final long MIN_SHARE_BYTES = 4096;
     private static final long MIN_RESIDENT_BYTES = 16L << 10;
     private static final long MAX_RESIDENT_BYTES = 4L << 20;
 
@@ -252,9 +251,13 @@ public final class LoopMemoryTracker {
         return Math.min(MAX_RESIDENT_BYTES, budget.perLoop(budget.limits().chunkReadBytes()));
     }
 
-    /** The bytes that each of this loop's sessions may buffer outside queues. */
-    public long fairShareBytes(int sessions, boolean blockedByAlarm) {
-        long share = budget.perLoop(budget.limits().bufferedInputBytes()) / Math.max(1, sessions);
-        return Math.max(MIN_SHARE_BYTES, blockedByAlarm ? holders.scaleToReserve(share) : share);
+    /**
+     * A connection's share of the budget for input. Most connections park nothing, so one that spools its publishes may use
+     * the whole budget until memory is short.
+     */
+    public long inputShareBytes(boolean spooling, boolean blockedByAlarm) {
+        boolean alone = spooling && !input.isTight() && !holders.isReserveLow();
+        long share = input.equalShareBytes(alone);
+        return Math.max(InputBudget.MIN_SHARE_BYTES, blockedByAlarm && !alone ? holders.scaleToReserve(share) : share);
     }
 }

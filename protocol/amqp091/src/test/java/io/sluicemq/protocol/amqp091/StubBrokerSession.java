@@ -508,12 +508,7 @@ final class StubBrokerSession
     }
 
     @Override
-    public long fairShareBytes() {
-        return fairShareBytes;
-    }
-
-    @Override
-    public long parkingLimitBytes() {
+    public long inputShareBytes(boolean spooling) {
         return fairShareBytes;
     }
 
