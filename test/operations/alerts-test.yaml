@@ -84,6 +84,13 @@ tests:
       - {series: 'sluicemq_slow_consumers{instance="good"}', values: 0+0x17 1 1 1}
     promql_expr_test:
       - {expr: *firing, eval_time: 20m, exp_samples: [{labels: '{alertname="SluiceMQSlowConsumers",instance="bad"}', value: 1}]}
+  - name: SubscriptionNearShare
+    interval: 1m
+    input_series:
+      - {series: 'sluicemq_subscriptions_near_share{instance="bad"}', values: 1+0x20}
+      - {series: 'sluicemq_subscriptions_near_share{instance="good"}', values: 0+0x17 1 1 1}
+    promql_expr_test:
+      - {expr: *firing, eval_time: 20m, exp_samples: [{labels: '{alertname="SluiceMQSubscriptionNearShare",instance="bad"}', value: 1}]}
   - name: ConsumersDisconnected
     interval: 1m
     input_series:

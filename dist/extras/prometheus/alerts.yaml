@@ -92,6 +92,14 @@ groups:
         annotations:
           summary: "{{ $value }} consumers have crossed their slow-consumer thresholds"
           runbook: docs/guides/runbook.md#sluicemqslowconsumers
+      - alert: SluiceMQSubscriptionNearShare
+        expr: sum by (job, instance) (sluicemq_subscriptions_near_share) > 0
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $value }} subscriptions have used half of the share at which they block their producers"
+          runbook: docs/guides/runbook.md#sluicemqsubscriptionnearshare
       - alert: SluiceMQConsumersDisconnected
         expr: sum by (job, instance) (increase(sluicemq_consumers_disconnected_total[15m])) > 3
         for: 0m

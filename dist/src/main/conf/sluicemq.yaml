@@ -620,6 +620,36 @@ topics:
         # 506. `consumer`: send basic.cancel, if the client supports it. AMQP 1.0 always closes the link.
         #disconnect-scope: channel
 
+# Slow-consumer rules for all queues that a user declares and binds to an exchange. They override those of
+# `address-settings` and `topics`. Reloadable.
+subscribers:
+  # The user or group whose subscriptions the entry covers. The first entry that matches a user wins.
+  #- match: "group:devices"
+    # Slow-consumer thresholds and policy. The section is taken as a whole from one entry, never merged.
+    #slow-consumer:
+      # Maximum size of a consumer's pending and unacknowledged messages, including headers and overhead.
+      #depth: 10MiB
+      # Maximum number of a consumer's pending and unacknowledged messages.
+      #message-count: 10000
+      # Maximum age of a consumer's oldest pending or unacknowledged message.
+      #message-age: 10m
+      # Minimum consumption rate while messages are available.
+      #rate: 10
+      # Interval between checks. A consumer is slow if it violates a threshold for an entire period.
+      #check-period: 5s
+      # Action taken on a slow consumer.
+      #policy:
+        # `delete`: disconnect the consumer and delete the queue of a transient subscription. `cycle`: discard
+        # the oldest messages to stay within `depth` and `message-count`. `flow`: block the queue's producers.
+        # `notify`: only report the consumer.
+        #name: delete
+        # With `delete`, also delete the queue of a durable subscription, even while its subscriber is
+        # offline.
+        #delete-persistent: false
+        # With `delete`, how an AMQP 0-9-1 consumer is disconnected. `channel`: close its channel with code
+        # 506. `consumer`: send basic.cancel, if the client supports it. AMQP 1.0 always closes the link.
+        #disconnect-scope: channel
+
 # Rules that copy or redirect the messages of addresses; see [routing
 # rules](../guides/routing-rules.md#diverts). Reloadable.
 diverts:

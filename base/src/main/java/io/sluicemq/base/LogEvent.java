@@ -160,6 +160,14 @@ public enum LogEvent {
             "A connection was closed because it did not read its large deliveries while other clients"
                     + " waited for their memory.",
             "Lower the consumer's prefetch, or raise `limits.message-memory`."),
+    SUBSCRIPTION_ENDED(4010, Level.WARN,
+            "A temporary subscription [reached its share](slow-consumers.md#subscriptions-at-their-share). The broker"
+                    + " disconnected its readers and deleted it. At most 50 lines per 10 s per event loop.",
+            "Find out why the application does not read."),
+    SUBSCRIPTION_NEAR_SHARE(4011, Level.WARN,
+            "A durable subscription has used half of its share, at which it blocks the producers of its topics. At most"
+                    + " ten lines per 10 s per event loop.",
+            "Consume or delete it, or set a policy in `subscribers`."),
     STREAM_CONSUMER_OVERTAKEN(4020, Level.WARN,
             "The retention of a stream removed messages that a consumer had not read. The consumer continues at the oldest"
                     + " message. At most one line per 10 s per stream.",

@@ -1,5 +1,6 @@
 package io.sluicemq.security;
 
+import java.util.Set;
 import io.sluicemq.api.auth.Authenticator.Peer;
 import io.sluicemq.api.auth.SaslStep;
 import io.sluicemq.api.auth.UserAccess;
@@ -86,7 +87,7 @@ public final class UserAccountsSnapshot {
      */
     public UserAccess resolve(UserAccess own, Collection<String> groupNames) {
         UserAccess all = groupNames.stream().map(groups::get).filter(Objects::nonNull).reduce(own, UserAccess::union);
-        return all.withLimits(all.limits().with(own.limits().limits()));
+        return all.withLimits(all.limits().with(own.limits().limits())).withGroups(Set.copyOf(groupNames));
     }
 
     /** Returns the user's own access and that of each group, by a description such as {@code group 'devices'}. */

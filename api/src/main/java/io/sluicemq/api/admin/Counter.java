@@ -109,6 +109,10 @@ public enum Counter {
     /** Slow-consumer detections. */
     SLOW_CONSUMERS_FOUND,
     CONSUMERS_DISCONNECTED("sluicemq_consumers_disconnected_total", "Slow consumers disconnected by the broker."),
+    SUBSCRIPTIONS_ENDED("sluicemq_subscriptions_ended_total",
+            "Temporary subscriptions deleted because they would have stopped their producers."),
+    SUBSCRIPTIONS_NEAR_SHARE("sluicemq_subscriptions_near_share",
+            "Bound queues that have used half of the share at which they block their producers."),
     STALLED_CONNECTIONS_CLOSED("sluicemq_stalled_connections_closed_total",
             "Connections closed because they did not read their large deliveries."),
 

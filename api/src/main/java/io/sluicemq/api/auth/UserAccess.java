@@ -19,10 +19,11 @@ import org.jspecify.annotations.Nullable;
  * @param fallback the permissions in unlisted virtual hosts; null denies access to them
  * @param link whether the user may act as a broker: send link policies, message paths and other users' IDs
  * @param role empty if the user has no admin access
+ * @param groups the names of the user's groups
  */
 public record UserAccess(
         Map<String, VirtualHostPermissions> byVirtualHost, @Nullable VirtualHostPermissions fallback, boolean link,
-        Optional<AdminRole> role, UserLimits limits) {
+        Optional<AdminRole> role, UserLimits limits, Set<String> groups) {
 
     public static final UserAccess ALL = new UserAccess(Map.of(), VirtualHostPermissions.ALL);
 
@@ -30,6 +31,12 @@ public record UserAccess(
 
     public UserAccess {
         byVirtualHost = ImmutableCopy.ofMap(byVirtualHost);
+groups = Set.copyOf(groups);
+    }
+
+    public UserAccess(Map<String, VirtualHostPermissions> byVirtualHost, @Nullable VirtualHostPermissions fallback,
+            boolean link, Optional<AdminRole> role, UserLimits limits) {
+        this(byVirtualHost, fallback, link, role, limits, Set.of());
     }
 
     public UserAccess(Map<String, VirtualHostPermissions> byVirtualHost, @Nullable VirtualHostPermissions fallback) {
@@ -37,15 +44,19 @@ public record UserAccess(
     }
 
     public UserAccess withLink(boolean allowed) {
-        return new UserAccess(byVirtualHost, fallback, allowed, role, limits);
+        return new UserAccess(byVirtualHost, fallback, allowed, role, limits, groups);
     }
 
     public UserAccess withRole(Optional<AdminRole> other) {
-        return new UserAccess(byVirtualHost, fallback, link, other, limits);
+        return new UserAccess(byVirtualHost, fallback, link, other, limits, groups);
     }
 
     public UserAccess withLimits(UserLimits other) {
-        return new UserAccess(byVirtualHost, fallback, link, role, other);
+        return new UserAccess(byVirtualHost, fallback, link, role, other, groups);
+    }
+
+    public UserAccess withGroups(Set<String> names) {
+        return new UserAccess(byVirtualHost, fallback, link, role, limits, names);
     }
 
     /** Returns whether the user has a role that allows it to learn about other users' consumers. */
@@ -63,7 +74,7 @@ public record UserAccess(
         other.limits.limits().forEach((limit, max) -> highest.merge(limit, max, Math::max));
         return new UserAccess(hosts, PermissionUnion.of(fallback, other.fallback), link || other.link,
                 Stream.concat(role.stream(), other.role.stream()).max(Comparator.naturalOrder()),
-                new UserLimits(highest));
+                new UserLimits(highest), groups);
     }
 
     /** Grants all permissions in the given virtual hosts and denies access to all others. */

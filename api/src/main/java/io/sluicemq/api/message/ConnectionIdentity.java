@@ -51,6 +51,9 @@ public interface ConnectionIdentity {
         return toString();
     }
 
+    /** Closes the connection with a reason. Call on the connection's loop. Work that has no connection ignores it. */
+    default void requestClose(String reason) {}
+
     /** Returns whether flow control delays a publish or a commit of the connection. Call on the connection's loop. */
     default boolean isProducerBlocked() {
         return false;

@@ -518,6 +518,7 @@ public final class BrokerEngine implements LinkBroker {
      * the others. May be called from any thread.
      */
     public CompletableFuture<Void> accessChanged() {
+        hosts.values().forEach(VirtualHost::accessChanged);
         return BatchedLoopQuery.all(Arrays.stream(sessions).map(SessionRegistry::accessChanged));
     }
 

@@ -2,6 +2,9 @@ package io.sluicemq.broker.host;
 
 import static java.util.Objects.requireNonNull;
 
+import java.util.Objects;
+import io.sluicemq.broker.queue.slowconsumer.SubscriptionTerms;
+import io.sluicemq.api.auth.UserPrincipal;
 import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
@@ -21,27 +24,33 @@ import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Resolves each queue's slow consumer settings from its name or topic bindings and sends changes to the queue. Owned by
- * the topology's loop.
+ * Resolves each queue's slow consumer settings from its user, name or topic bindings, and its terms as a subscription,
+ * and sends changes to the queue. Owned by the topology's loop.
  *
  * <p>Invariant: after each change, the value last sent to a queue matches the routing table and address settings.
  */
 @LoopOwned
 final class SlowConsumerSettingsUpdater {
 
-    private record AppliedSettings(@Nullable SlowConsumerSettings rule, SubscriptionKind kind) {}
+    private record AppliedSettings(
+            @Nullable SlowConsumerSettings rule, SubscriptionKind kind, @Nullable SubscriptionTerms terms) {}
 
-    private static final AppliedSettings NONE = new AppliedSettings(null, SubscriptionKind.NONE);
+    private static final AppliedSettings NONE = new AppliedSettings(null, SubscriptionKind.NONE, null);
+    /** Most bound queues share this instance. */
+    private static final AppliedSettings KEPT = new AppliedSettings(null, SubscriptionKind.NONE, SubscriptionTerms.KEPT);
 
     private final Loop home;
+    private final SubscriptionRegistry subscriptions;
     private final Map<QueueProxy, AppliedSettings> applied = new HashMap<>();
     private AddressSettings settings;
     /** Null while no address has slow consumer settings. */
     private @Nullable TopicBindingCounter topics;
 
     /** @param table a routing table without queues */
-    SlowConsumerSettingsUpdater(Loop home, AddressSettings settings, RoutingTable<QueueProxy> table) {
+    SlowConsumerSettingsUpdater(Loop home, SubscriptionRegistry subscriptions, AddressSettings settings,
+            RoutingTable<QueueProxy> table) {
         this.home = home;
+        this.subscriptions = subscriptions;
         load(settings, table);
     }
 
@@ -52,25 +61,46 @@ final class SlowConsumerSettingsUpdater {
 
     void settings(AddressSettings next, RoutingTable<QueueProxy> table) {
         load(next, table);
-        if (topics != null || !applied.isEmpty()) {
-            table.queues().forEach(this::refresh);
-        }
+        subscriptions.resetTrust();
+        table.exchanges().forEach(exchange -> exchange.bindings().forEach(binding -> {
+            if (binding.kind() == Binding.Kind.QUEUE) {
+                subscriptions.onBound(requireNonNull(table.queue(binding.destination())), binding, settings);
+            }
+        }));
+        table.queues().forEach(this::refresh);
     }
 
     void restored(RoutingTable<QueueProxy> table) {
+        table.queues().forEach(subscriptions::onRestored);
         settings(settings, table);
     }
 
-    void added(QueueProxy queue) {
+    /** Applies the present groups of the users. */
+    void accessChanged(RoutingTable<QueueProxy> table) {
+        if (!settings.subscribers().isEmpty()) {
+            settings(settings, table);
+        }
+    }
+
+    void onExternalLogin(UserPrincipal user) {
+        subscriptions.onLogin(user).forEach(this::refresh);
+    }
+
+    void added(QueueProxy queue, UserPrincipal user) {
+        subscriptions.onDeclared(queue, user);
         if (topics != null) {
             refresh(queue);
         }
     }
 
     void bound(Binding binding, RoutingTable<QueueProxy> table) {
-        if (topics != null && binding.kind() == Binding.Kind.QUEUE) {
-            topics.bound(binding, table);
-            refresh(requireNonNull(table.queue(binding.destination())));
+        if (binding.kind() == Binding.Kind.QUEUE) {
+            QueueProxy queue = requireNonNull(table.queue(binding.destination()));
+            if (topics != null) {
+                topics.bound(binding, table);
+            }
+            subscriptions.onBound(queue, binding, settings);
+            refresh(queue);
         }
     }
 
@@ -93,33 +123,56 @@ final class SlowConsumerSettingsUpdater {
 
     void removed(QueueProxy queue) {
         applied.remove(queue);
+        subscriptions.onRemoved(queue);
         if (topics != null) {
             topics.removed(queue.queue().name());
         }
     }
 
     private void refresh(QueueProxy proxy) {
-        AppliedSettings next = topics == null ? NONE : resolve(proxy.queue(), topics);
-        if (next.equals(applied.getOrDefault(proxy, NONE))) {
+        AppliedSettings next = resolve(proxy);
+        AppliedSettings before = applied.getOrDefault(proxy, NONE);
+        if (next.equals(before)) {
             return;
         }
-        if (next.rule == null) {
+        if (next.equals(NONE)) {
             applied.remove(proxy);
         } else {
-            applied.put(proxy, next);
+            applied.put(proxy, next.equals(KEPT) ? KEPT : next);
         }
-        proxy.run(home, () -> apply(proxy, next));
+        proxy.run(home, () -> apply(proxy, before, next));
     }
 
-    private AppliedSettings resolve(Queue queue, TopicBindingCounter topics) {
-        SlowConsumerSettings rule = settings.slowConsumerSettingsOf(queue.spec(), topics.rule(queue.name()));
-        return rule == null ? NONE : new AppliedSettings(rule, kind(queue, topics.has(queue.name())));
+    private AppliedSettings resolve(QueueProxy proxy) {
+        Queue queue = proxy.queue();
+        SubscriptionRegistry.Resolved subscription = subscriptions.resolve(proxy, settings);
+        SubscriptionTerms terms = subscription == null ? null : subscription.terms();
+        if (subscription != null && subscription.rule() != null) {
+            return new AppliedSettings(subscription.rule(), kind(queue, true), terms);
+        }
+        if (topics != null) {
+            SlowConsumerSettings byTopic = topics.rule(queue.name());
+            SlowConsumerSettings rule = settings.slowConsumerSettingsOf(queue.spec(), byTopic);
+            if (subscription != null && subscription.ignoresName() && SubscriptionRegistry.blocks(rule)) {
+                rule = settings.slowConsumerSettingsOf(SubscriptionRegistry.withoutChoices(queue.spec(), true), byTopic);
+            }
+            if (rule != null) {
+                return new AppliedSettings(rule, kind(queue, topics.has(queue.name())), terms);
+            }
+        }
+        return new AppliedSettings(null, SubscriptionKind.NONE, terms);
     }
 
     /** Runs on the queue's loop. */
-    private static void apply(QueueProxy proxy, AppliedSettings next) {
+    private static void apply(QueueProxy proxy, AppliedSettings before, AppliedSettings next) {
         Queue queue = proxy.queue();
         if (queue.isRemoved()) {
+            return;
+        }
+        if (next.terms != null) {
+            queue.subscriptionTerms(next.terms);
+        }
+        if (Objects.equals(before.rule, next.rule) && before.kind == next.kind) {
             return;
         }
         queue.slowConsumerSettings(next.rule, next.kind);

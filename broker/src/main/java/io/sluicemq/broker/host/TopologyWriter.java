@@ -84,6 +84,12 @@ public final class TopologyWriter {
         return budget;
     }
 
+    /** Returns the user who declared an exchange, or null. */
+    @Nullable
+    String userOfExchange(String name) {
+        return budget.userOf(new Named(Kind.EXCHANGE, name));
+    }
+
     public AddressWriter addresses() {
         return addresses;
     }
@@ -523,7 +529,7 @@ public final class TopologyWriter {
         home.counters().add(Counter.QUEUES, counted ? 1 : 0);
         proxy.run(home.loop(), proxy::open);
         host.topologyListeners().forEach(listener -> listener.onQueueAdded(proxy));
-        host.slowConsumerSettings().added(proxy);
+        host.slowConsumerSettings().added(proxy, user);
         if (owned) {
             home.loop().send(session.context().loop(), () -> session.addOwnedQueue(proxy));
         }

@@ -2,6 +2,7 @@ package io.sluicemq.broker.host;
 
 import static java.util.Objects.requireNonNull;
 
+import io.sluicemq.api.auth.UserPrincipal;
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.auth.ResourceQuotas;
 import io.sluicemq.api.message.MessageFilter;
@@ -163,7 +164,7 @@ public final class VirtualHost implements RoutingView {
         this.addressRates = new AddressRateLimits(config.addressSettings(), home.loop());
         this.publishRate = new PublishRateLimit("virtual host '" + name + "'", usage.publishRate());
         this.recount = new MulticastRecount(this, home.loop());
-        this.slowConsumerSettings = new SlowConsumerSettingsUpdater(home.loop(), config.addressSettings(), table.get());
+        this.slowConsumerSettings = new SlowConsumerSettingsUpdater(home.loop(), new SubscriptionRegistry(this), config.addressSettings(), table.get());
         this.topology =
                 new TopologyWriter(this, home, contexts, table, new TopologyBudget(share(Resource.TOPOLOGY_MEMORY)));
         table.get().exchanges().forEach(exchange -> updateExchangeAccount(exchange.name()));
@@ -438,6 +439,16 @@ public final class VirtualHost implements RoutingView {
         return created;
     }
 
+    /** Applies changed groups to the subscriptions of their members. May be called from any thread. */
+    public void accessChanged() {
+        home.loop().execute(() -> slowConsumerSettings.accessChanged(table.get()));
+    }
+
+    /** Applies the groups of an external user to its recovered subscriptions. May be called on any loop. */
+    public void onExternalLogin(UserPrincipal user) {
+        home.loop().execute(() -> slowConsumerSettings.onExternalLogin(user));
+    }
+
     SlowConsumerSettingsUpdater slowConsumerSettings() {
         return slowConsumerSettings;
     }
@@ -646,6 +657,7 @@ public final class VirtualHost implements RoutingView {
             routesChanged();
         }
         if (before.rules().equals(next.rules()) && before.topics().equals(next.topics())
+ && before.subscribers().equals(next.subscribers())
                 && before.policiesOf(name).equals(policies())) {
             applied.forEach(each -> each.complete(null)); // only other tenants' policies have changed
             return;

@@ -1,5 +1,7 @@
 package io.sluicemq.broker.queue;
 
+import io.sluicemq.broker.queue.slowconsumer.SubscriptionTerms;
+import io.sluicemq.broker.queue.slowconsumer.SubscriptionGuard;
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.BrokerError.Kind;
 import io.sluicemq.api.admin.MessageSelection;
@@ -174,7 +176,7 @@ public final class Queue implements MessageContainer {
         return parts.owner();
     }
 
-    /** Returns this queue as a holder of resources, below the user who declared it. May be called on any loop. */
+    /** Returns this queue as a holder of resources, below the application that declared it. May be called on any loop. */
     @Override
     public Holder holder() {
         return definition.holder();
@@ -263,6 +265,31 @@ public final class Queue implements MessageContainer {
         if (!parts.isRemoved() && kind().has(QueueKind.Rule.AWAITS_CONSUMERS)) { // otherwise a lag costs nothing
             parts.slowConsumers().settings(settings, kind);
             parts.overflow().dropOldestFor(0, 0);
+        }
+    }
+
+    /** Applies the terms of a queue that is bound to an exchange. */
+    public void subscriptionTerms(SubscriptionTerms terms) {
+        parts.slowConsumers().terms(terms, this);
+    }
+
+    @Override
+    public void onShareReached() {
+        if (parts.slowConsumers().guard() instanceof SubscriptionGuard guard) {
+            guard.onShareReached();
+        }
+    }
+
+    @Override
+    public void onDiskSampled(double ownPart, double parentPart) {
+        if (parts.slowConsumers().guard() instanceof SubscriptionGuard guard) {
+            guard.onDiskSampled(ownPart, parentPart);
+        }
+    }
+
+    private void onEnqueued() {
+        if (parts.slowConsumers().guard() instanceof SubscriptionGuard guard) {
+            guard.onEnqueued();
         }
     }
 
@@ -385,6 +412,7 @@ public final class Queue implements MessageContainer {
             journal().onStored(position >= 0, message.sizeBytes(), portion + ownChunkBytes);
         }
         BrokerError rejection = parts.enqueueHandler().enqueue(message, position, portion, reserved, producer);
+        onEnqueued();
         return rejection != null ? rejection : parts.expiryTimer().refusal();
     }
 
@@ -502,6 +530,7 @@ public final class Queue implements MessageContainer {
             }
         }
         parts.enqueueHandler().enqueuePromised(messages, reserved);
+        onEnqueued();
     }
 
     /** See {@link QueueStore#shrink}. */

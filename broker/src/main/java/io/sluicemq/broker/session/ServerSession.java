@@ -437,6 +437,7 @@ public final class ServerSession implements BrokerSession, QueueOwner, UnsentMes
         producers.inputReport().push();
         if (!admin && spec.user().external() instanceof ExternalLogin login) {
             loginMonitor = new ExternalLoginMonitor(this, login);
+            host.onExternalLogin(spec.user());
         }
         recordConnection(1, BrokerEvent.Kind.CONNECTION_OPENED, " connected");
     }
@@ -477,6 +478,7 @@ public final class ServerSession implements BrokerSession, QueueOwner, UnsentMes
         return !admin && spec.name().equals(name);
     }
 
+    @Override
     public void requestClose(String reason) {
         spec.listener().onCloseRequested(reason);
     }

@@ -332,6 +332,20 @@ public final class AddressConfigKeys {
             TOPIC_KEY,
             new ConfigSection("TOPIC", "One topic pattern.", TOPIC_KEY, SLOW_CONSUMER));
 
+    public static final Option<String> SUBSCRIBER_MATCH = Option.of(
+            "match",
+            OptionType.STRING.where("user:NAME or group:NAME", SubscriberRule::isValid),
+            "The user or group whose subscriptions the entry covers. The first entry that matches a user wins.")
+            .required()
+            .example("group:devices");
+
+    public static final ConfigSectionList SUBSCRIBERS = new ConfigSectionList(
+            "subscribers",
+            "Slow-consumer rules for all queues that a user declares and binds to an exchange. They override those of"
+                    + " `address-settings` and `topics`. Reloadable.",
+            SUBSCRIBER_MATCH,
+            new ConfigSection("SUBSCRIBER", "One user or group.", SUBSCRIBER_MATCH, SLOW_CONSUMER));
+
     public static final ConfigSectionList ADDRESS_SETTINGS = new ConfigSectionList(
             "address-settings",
             "Limits, full policies and dead-letter settings by address pattern. Reloadable.",

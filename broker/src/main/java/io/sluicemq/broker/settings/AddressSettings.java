@@ -10,6 +10,7 @@ import static io.sluicemq.broker.settings.AddressConfigKeys.MAX_SIZE_MESSAGES;
 import static io.sluicemq.broker.settings.AddressConfigKeys.NON_DURABLE_DEAD_LETTERS;
 import static io.sluicemq.broker.settings.AddressConfigKeys.PAGE_LIMIT_BYTES;
 
+import io.sluicemq.api.auth.UserPrincipal;
 import io.sluicemq.api.topology.QueueKind;
 import io.sluicemq.api.topology.RoutingType;
 import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
@@ -63,6 +64,7 @@ public final class AddressSettings {
     private final List<AddressRule> rules;
     private final SlowConsumerTopicRules topics;
     private final SlowConsumerTopicRules subscriptionTopics;
+    private final List<SubscriberRule> subscribers;
     private final RoutingRules routing;
     private final Map<String, VirtualHostPolicies> policies;
     /** By {@link WildcardPattern#literalPrefix}, so that a lookup skips unrelated rules. Most specific first. */
@@ -89,12 +91,13 @@ public final class AddressSettings {
      */
     public AddressSettings(
             List<AddressRule> rules, SlowConsumerTopicRules topics, Map<String, VirtualHostPolicies> policies) {
-        this(rules, topics, policies, RoutingRules.DEFAULT);
+        this(rules, topics, policies, RoutingRules.DEFAULT, List.of());
     }
 
     private AddressSettings(
             List<AddressRule> rules, SlowConsumerTopicRules topics, Map<String, VirtualHostPolicies> policies,
-            RoutingRules routing) {
+            RoutingRules routing, List<SubscriberRule> subscribers) {
+        this.subscribers = List.copyOf(subscribers);
         this.routing = routing;
         this.policies = ImmutableCopy.ofMap(policies);
         this.rules = List.copyOf(rules);
@@ -156,7 +159,21 @@ public final class AddressSettings {
     }
 
     public AddressSettings withRouting(RoutingRules next) {
-        return new AddressSettings(rules, topics, policies, next);
+        return new AddressSettings(rules, topics, policies, next, subscribers);
+    }
+
+    public List<SubscriberRule> subscribers() {
+        return subscribers;
+    }
+
+    public AddressSettings withSubscribers(List<SubscriberRule> next) {
+        return new AddressSettings(rules, topics, policies, routing, next);
+    }
+
+    /** Returns the settings of the first of the {@link #subscribers} that matches a user, or null. */
+    public @Nullable SlowConsumerSettings slowConsumerSettingsOf(UserPrincipal user) {
+        return subscribers.stream().filter(each -> each.matches(user)).map(SubscriberRule::consumer).findFirst()
+                .orElse(null);
     }
 
     public SlowConsumerTopicRules topics() {
@@ -418,7 +435,7 @@ public final class AddressSettings {
     public boolean equals(@Nullable Object other) {
         return other instanceof AddressSettings settings && rules.equals(settings.rules)
                 && topics.equals(settings.topics) && policies.equals(settings.policies)
-                && routing.equals(settings.routing);
+                && routing.equals(settings.routing) && subscribers.equals(settings.subscribers);
     }
 
     @Override

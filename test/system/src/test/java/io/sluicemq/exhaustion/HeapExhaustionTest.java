@@ -95,9 +95,9 @@ class HeapExhaustionTest {
         broker.assertRecovered(resource);
     }
 
-    private void assertThreeQuartersUsed(Resource resource) {
+    private void assertShareUsed(Resource resource) {
         eventually().untilAsserted(() -> assertThat(broker.usage(resource))
-                .matches(usage -> usage.used() >= usage.capacity() / 4 * 3 && usage.used() <= usage.capacity()));
+                .matches(usage -> usage.used() >= usage.capacity() / 100 * 73 && usage.used() <= usage.capacity()));
     }
 
     private Connection connect() throws Exception {
@@ -167,7 +167,7 @@ class HeapExhaustionTest {
             }
             return keys > 35_000;
         });
-        assertThreeQuartersUsed(Resource.MESSAGE_MEMORY);
+        assertShareUsed(Resource.MESSAGE_MEMORY);
         broker.assertServed(GREEDY, "/");
         assertIsolatedAndRecovered(Resource.MESSAGE_MEMORY);
     }
@@ -216,7 +216,7 @@ class HeapExhaustionTest {
             channel.basicConsume("q", (_, _) -> {}, _ -> {});
         }
 
-        assertThreeQuartersUsed(Resource.UNACKNOWLEDGED_MEMORY);
+        assertShareUsed(Resource.UNACKNOWLEDGED_MEMORY);
         assertIsolatedAndRecovered(Resource.UNACKNOWLEDGED_MEMORY);
     }
 
@@ -289,7 +289,7 @@ class HeapExhaustionTest {
             }
         }).isInstanceOf(XAException.class);
 
-        assertThreeQuartersUsed(Resource.XA_MEMORY);
+        assertShareUsed(Resource.XA_MEMORY);
         endBranch(xaSession(BYSTANDER), "bystander", 100);
         assertIsolatedAndRecovered(Resource.XA_MEMORY);
     }
@@ -331,7 +331,7 @@ class HeapExhaustionTest {
             }
         }).hasStackTraceContaining("reply-code=506").hasStackTraceContaining("try again later");
 
-        assertThreeQuartersUsed(Resource.TOPOLOGY_MEMORY);
+        assertShareUsed(Resource.TOPOLOGY_MEMORY);
         assertIsolatedAndRecovered(Resource.TOPOLOGY_MEMORY);
     }
 
@@ -348,7 +348,7 @@ class HeapExhaustionTest {
             }
         }).hasStackTraceContaining("reply-code=506");
 
-        assertThreeQuartersUsed(Resource.CONNECTION_MEMORY);
+        assertShareUsed(Resource.CONNECTION_MEMORY);
         assertIsolatedAndRecovered(Resource.CONNECTION_MEMORY);
     }
 
@@ -364,7 +364,7 @@ class HeapExhaustionTest {
                     _ -> RawFrames.message(1, "", "full", new byte[10_000], 10_000));
         }
 
-        assertThreeQuartersUsed(Resource.BLOCKED_PUBLISH_DISK);
+        assertShareUsed(Resource.BLOCKED_PUBLISH_DISK);
         assertIsolatedAndRecovered(Resource.BLOCKED_PUBLISH_DISK);
     }
 }

@@ -1,5 +1,7 @@
 package io.sluicemq.broker.observe.metrics;
 
+import io.sluicemq.base.resource.Resource;
+import io.sluicemq.base.resource.Holder;
 import io.sluicemq.api.admin.BrokerEvent;
 import io.sluicemq.api.admin.BrokerEvent.Field;
 import io.sluicemq.api.admin.Counter;
@@ -28,6 +30,7 @@ public final class SlowConsumerReporter {
     private final long[] byAction = new long[SlowConsumerEvent.Action.values().length];
     private final LogRateLimiter found = new LogRateLimiter(TimeUnit.SECONDS.toNanos(10), 50);
     private final LogRateLimiter ended = new LogRateLimiter(TimeUnit.SECONDS.toNanos(10), 50);
+    private final LogRateLimiter nearShare = new LogRateLimiter(TimeUnit.SECONDS.toNanos(10), 10);
     private final LogRateLimiter cycled = new LogRateLimiter(TimeUnit.SECONDS.toNanos(10), 10);
 
     SlowConsumerReporter(Loop loop, LoopCounters counters, EventSource events) {
@@ -72,6 +75,34 @@ public final class SlowConsumerReporter {
                     case CONSUMER_ATTACHED -> "a consumer attached";
                     case SETTINGS_CHANGED -> "the slow consumer settings changed";
                 });
+    }
+
+    /** Reports the deletion of a temporary subscription that has reached a limit, which a noun phrase names. */
+    public void onSubscriptionEnded(Holder queue, String limit, long messages, int consumers) {
+        counters.increment(Counter.SUBSCRIPTIONS_ENDED);
+        counters.add(Counter.CONSUMERS_DISCONNECTED, consumers);
+        String text = "Temporary subscription deleted, and its readers disconnected: " + queue + " reached " + limit
+                + " with " + messages + " messages";
+        emit(queue, text);
+        LogEvent.SUBSCRIPTION_ENDED.log(LOG, found, loop.nanoTime(), "{}", text);
+    }
+
+    /** Reports that a queue which will be kept at its share has used half of it. */
+    public void onNearShare(Holder queue, Resource resource, long messages) {
+        counters.increment(Counter.SUBSCRIPTIONS_NEAR_SHARE);
+        String text = "Subscription will block its producers: " + queue + " holds " + messages
+                + " messages, and half of its share of " + resource.description() + " is in use";
+        emit(queue, text);
+        LogEvent.SUBSCRIPTION_NEAR_SHARE.log(LOG, nearShare, loop.nanoTime(), "{}", text);
+    }
+
+    public void onNearShareEnded() {
+        counters.decrement(Counter.SUBSCRIPTIONS_NEAR_SHARE);
+    }
+
+    private void emit(Holder queue, String text) {
+        events.emit(BrokerEvent.Kind.SLOW_CONSUMER, queue.enclosing(Holder.Kind.VIRTUAL_HOST).name(), queue.name(), text,
+                Map.of(Field.QUEUE, queue.name(), Field.CONSUMER_TAG, "", Field.CONNECTION, ""));
     }
 
     /** Reports drops in the last {@code sinceMillis}; the shortfall is the extra capacity needed to avoid them. */

@@ -2,6 +2,7 @@ package io.sluicemq.broker.queue.enqueue;
 
 import static java.util.Objects.requireNonNull;
 
+import io.sluicemq.broker.queue.slowconsumer.SubscriptionGuard;
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.admin.Counter;
 import io.sluicemq.api.message.DeadLetterEvent;
@@ -106,7 +107,9 @@ public final class OverflowPolicyHandler {
             return null;
         }
         long totalBytes = queue.pending().bodyBytes() + scheduled.bodyBytes() + bodyBytes;
-        return limit.isExceededBy(total, totalBytes) ? limit.error(total) : null;
+        return !limit.isExceededBy(total, totalBytes)
+                || slowConsumers.guard() instanceof SubscriptionGuard guard && guard.endsInsteadOfRejecting()
+                        ? null : limit.error(total);
     }
 
     /** Sets capacity aside for a transaction; returns the error, or null on success. */

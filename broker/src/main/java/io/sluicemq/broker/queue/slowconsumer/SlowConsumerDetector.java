@@ -2,6 +2,7 @@ package io.sluicemq.broker.queue.slowconsumer;
 
 import static java.util.Objects.requireNonNull;
 
+import io.sluicemq.broker.resource.container.MessageContainer;
 import io.sluicemq.api.admin.AddressView.ConsumerLag;
 import io.sluicemq.api.consumer.ConsumerTarget;
 import io.sluicemq.base.LoopOwned;
@@ -45,6 +46,7 @@ public final class SlowConsumerDetector {
     private final OfflineSubscriptionCheck offline;
     private final SlowConsumerReporter listener;
     private @Nullable SlowConsumerSettings settings;
+    private @Nullable SubscriptionGuard guard;
     private SubscriptionKind kind = SubscriptionKind.NONE;
     private long checkedNanos;
     private long periodNanos;
@@ -59,6 +61,18 @@ public final class SlowConsumerDetector {
         this.limits = new EffectiveQueueLimits(queue.account());
         this.ages = new OldestMessageAge(queue.ready(), queue.loop(), queue.journal());
         this.offline = new OfflineSubscriptionCheck(queue, ages, listener);
+    }
+
+    /** Returns null unless the queue is bound to an exchange. */
+    public @Nullable SubscriptionGuard guard() {
+        return guard;
+    }
+
+    public void terms(SubscriptionTerms terms, MessageContainer container) {
+        if (guard == null) {
+            guard = new SubscriptionGuard(queue, container, limits, listener);
+        }
+        guard.terms(terms);
     }
 
     public OldestMessageAge ages() {
@@ -103,6 +117,9 @@ public final class SlowConsumerDetector {
     }
 
     public void stop(EndReason reason) {
+        if (guard != null && reason == EndReason.REMOVED) {
+            guard.clearWarning();
+        }
         ringDrops.report(queue, listener, queue.loop().nanoTime(), 0);
         for (QueueConsumer consumer : queue.consumers().all()) {
             stopTracking(consumer, reason);

@@ -1,5 +1,6 @@
 package io.sluicemq.broker.resource.capacity;
 
+import java.util.Objects;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.broker.settings.AddressFullPolicy;
 import io.sluicemq.broker.settings.AddressLimits;
@@ -15,6 +16,7 @@ public final class EffectiveQueueLimits {
 
     private final CapacityAccount account;
     private AddressLimits configured;
+    private @Nullable AddressLimits imposed;
     private @Nullable SlowConsumerSettings rule;
     /** The message limit while producers are blocked. */
     private long blockAt = SlowConsumerSettings.NONE;
@@ -32,6 +34,18 @@ public final class EffectiveQueueLimits {
     public void configured(AddressLimits limits) {
         configured = limits;
         apply();
+    }
+
+    /** Sets the limits that apply instead of the configured ones, or null for none. */
+    public void imposed(@Nullable AddressLimits limits) {
+        if (!Objects.equals(imposed, limits)) {
+            imposed = limits;
+            apply();
+        }
+    }
+
+    private AddressLimits base() {
+        return imposed == null ? configured : imposed;
     }
 
     /** Replaces the slow-consumer settings (null for none) and unblocks producers. */
@@ -70,27 +84,28 @@ public final class EffectiveQueueLimits {
         AddressLimits now = limits();
         if (isBlocking()) {
             // Requests within the configured limits must wait instead of being rejected as too large.
-            account.limits(now, configured, blockReason);
+            account.limits(now, base(), blockReason);
         } else {
             account.limits(now);
         }
     }
 
     private AddressLimits limits() {
+        AddressLimits base = base();
         if (rule != null && rule.cycles()) {
-            return rule.ringLimits(configured);
+            return rule.ringLimits(base);
         }
         if (rule == null || !isBlocking()) {
-            return configured;
+            return base;
         }
-        boolean blocks = configured.policy() == AddressFullPolicy.BLOCK;
-        long ownBytes = blocks ? configured.maxBytes() : configured.pageLimitBytes();
-        long ownMessages = blocks ? configured.maxMessages() : AddressLimits.NONE;
+        boolean blocks = base.policy() == AddressFullPolicy.BLOCK;
+        long ownBytes = blocks ? base.maxBytes() : base.pageLimitBytes();
+        long ownMessages = blocks ? base.maxMessages() : AddressLimits.NONE;
         return new AddressLimits(
                 SlowConsumerSettings.lower(rule.maxBytes(), ownBytes),
                 SlowConsumerSettings.lower(blockAt, SlowConsumerSettings.lower(rule.maxMessages(), ownMessages)),
-                AddressFullPolicy.BLOCK, configured.resumeThresholdPercent(), AddressLimits.NONE,
-                configured.blockTimeoutNanos(),
-                configured.uncooperativeProducers());
+                AddressFullPolicy.BLOCK, base.resumeThresholdPercent(), AddressLimits.NONE,
+                base.blockTimeoutNanos(),
+                base.uncooperativeProducers());
     }
 }

@@ -63,6 +63,12 @@ public interface MessageContainer {
 
     void onMemoryRecovered();
 
+    /** Reports that {@link #alarm} or {@link #disk} has begun to block producers. It must not change at once. */
+    void onShareReached();
+
+    /** Reports the used part of its share of the disk, and the larger of those of its application and its user. */
+    void onDiskSampled(double ownPart, double parentPart);
+
     /** Discards the oldest messages above {@code maxBytes}, if its kind allows that. */
     void shrink(long maxBytes);
 }

@@ -126,6 +126,26 @@ final class DiskShares {
         return (long) (Math.max(0, headroom(holder, charge(messageBytes))) / overheadFactor);
     }
 
+    /** Returns the part of its limit that a queue of this size uses. */
+    double usedPart(Holder holder, long messageBytes) {
+        return partOf(holder, charge(messageBytes));
+    }
+
+    /** Returns the larger of the parts of their limits that the application and the user of a holder use. */
+    double parentPart(Holder holder) {
+        Holder application = holder.enclosing(Holder.Kind.APPLICATION);
+        Holder user = holder.enclosing(Holder.Kind.USER);
+        return Math.max(partOf(application, charges.getOrDefault(application, 0L)),
+                partOf(user, charges.getOrDefault(user, 0L)));
+    }
+
+    private double partOf(Holder holder, long charge) {
+        // No holder has used much of its limit while most of the capacity is free.
+        return charge == 0 || usedBytes < capacityBytes / 4 || capacityBytes == 0
+                ? 0
+                : (double) charge / (charge + Math.max(0, headroom(holder, charge)));
+    }
+
     private long headroom(Holder holder, long charge) {
         return SharingRule.headroom(
                 holder, freeBytes(), each -> each.equals(holder) ? charge : charges.getOrDefault(each, 0L));

@@ -241,6 +241,10 @@ public final class LoopDiskTracker {
         if (weightedBytes > 0) {
             report.add(queue.holder(), bytes, limited);
         }
+        if (limited && bytes > 0) {
+            queue.onShareReached();
+        }
+        queue.onDiskSampled(shares.usedPart(queue.holder(), bytes), bytes == 0 ? 0 : shares.parentPart(queue.holder()));
         return queue.disk().limit(limited, limited && shares.limits(queue.holder(), 0, false));
     }
 

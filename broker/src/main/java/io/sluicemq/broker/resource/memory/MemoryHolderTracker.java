@@ -143,6 +143,7 @@ public final class MemoryHolderTracker {
                 && target.alarm().exceedsShare()
                 && deadLetteredBytes.merge(source, bytes, Long::sum) > workingSetBytes()) {
             source.alarm().deadLetterTarget(target.alarm());
+            source.onShareReached();
         }
     }
 
@@ -249,6 +250,7 @@ public final class MemoryHolderTracker {
             queue.alarm().exceedsShare(exceeds);
             if (exceeds) {
                 budget.sampled().countDenial();
+                queue.onShareReached();
             }
             refreshSessions();
         }

@@ -23,17 +23,20 @@ public record ResourceReport(List<Entry> resources) {
     public record Entry(
             String resource, String unit, long capacity, long used, String summary, List<HolderEntry> holders) {}
 
-    /** @param description names the holder with its usage and limit */
+    /**
+     * @param nearLimit whether it is a queue or application that has used half of its share of the disk
+     * @param description names the holder with its usage and limit
+     */
     public record HolderEntry(
             String kind, String name, @Nullable String virtualHost, @Nullable String user, @Nullable String application,
             long used, long limit,
-            boolean limited, String description) {}
+            boolean limited, boolean nearLimit, String description) {}
 
     /**
      * Reports the holders that the caller may see.
      *
      * @param subject restricts the holders to those whose name or parents contain it; may be null
-     * @param all whether to include the resources of which no such holder is at its limit
+     * @param all whether to include the resources of which no such holder is at or near its limit
      */
     static ResourceReport of(List<ResourceUsage> usage, ApiRequest call, @Nullable String subject, boolean all) {
         return new ResourceReport(usage.stream()
@@ -43,7 +46,7 @@ public record ResourceReport(List<Entry> resources) {
                         .sorted(Comparator.comparing(held -> !held.limited()))
                         .limit(MAX_HOLDERS)
                         .toList()))
-                .filter(each -> all || each.holders.stream().anyMatch(HolderEntry::limited))
+                .filter(each -> all || each.holders.stream().anyMatch(held -> held.limited || held.nearLimit))
                 .toList());
     }
 
@@ -65,16 +68,24 @@ public record ResourceReport(List<Entry> resources) {
                 + " of " + unit.format(usage.capacity()) + " in use."
                 + (holders.stream().anyMatch(HolderUsage::limited)
                         ? " For a holder at its limit, " + resource.effect() + "."
-                        : "");
+                        : holders.stream().anyMatch(each -> isNearLimit(each, usage))
+                                ? " A queue that reaches its limit blocks the producers of its topics."
+                                : "");
         return new Entry(resource.label(), CommonJsonFields.lowerCase(unit), usage.capacity(), usage.used(), summary,
-                holders.stream().map(each -> entry(each, unit)).toList());
+                holders.stream().map(each -> entry(each, unit, isNearLimit(each, usage))).toList());
     }
 
-    private static HolderEntry entry(HolderUsage usage, Resource.Unit unit) {
+    private static boolean isNearLimit(HolderUsage holder, ResourceUsage usage) {
+        Holder.Kind kind = holder.holder().kind();
+        return usage.resource() == Resource.DISK && (kind == Holder.Kind.ADDRESS || kind == Holder.Kind.APPLICATION)
+                && !holder.limited() && holder.used() > 0 && holder.used() >= holder.limit() / 2;
+    }
+
+    private static HolderEntry entry(HolderUsage usage, Resource.Unit unit, boolean nearLimit) {
         Holder holder = usage.holder();
         return new HolderEntry(holder.kind().label(), holder.name(), holder.nameOf(Holder.Kind.VIRTUAL_HOST),
                 holder.nameOf(Holder.Kind.USER), holder.nameOf(Holder.Kind.APPLICATION), usage.used(), usage.limit(),
-                usage.limited(),
+                usage.limited(), nearLimit,
                 holder + " holds " + unit.format(usage.used())
                         + (usage.limited() ? " and is at its limit" : " of at most " + unit.format(usage.limit())));
     }

@@ -97,7 +97,7 @@ public final class AddressSettingsReader {
     private AddressSettingsReader() {}
 
     public static AddressSettings addresses(
-            List<ConfigValues> list, List<ConfigValues> topics, List<ConfigProblem> problems) {
+            List<ConfigValues> list, List<ConfigValues> topics, List<ConfigValues> subscribers, List<ConfigProblem> problems) {
         Map<String, PatternEntry> sections = new LinkedHashMap<>();
         for (int i = 0; i < list.size(); i++) {
             ConfigValues settings = list.get(i);
@@ -128,7 +128,7 @@ public final class AddressSettingsReader {
             checkConsumers(section, result, problems);
         }
         SlowConsumerConfigReader.checkTopics(topics, result, problems);
-        return result;
+        return result.withSubscribers(SlowConsumerConfigReader.subscribers(subscribers, result, problems));
     }
 
     private static AddressRule rule(String match, ConfigValues settings, @Nullable SlowConsumerSettings consumer) {

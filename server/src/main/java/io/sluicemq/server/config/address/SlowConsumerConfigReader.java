@@ -2,6 +2,7 @@ package io.sluicemq.server.config.address;
 
 import static io.sluicemq.server.config.address.AddressSettingsReader.reject;
 
+import io.sluicemq.broker.settings.SubscriberRule;
 import io.sluicemq.base.WildcardPattern;
 import io.sluicemq.base.option.ConfigProblem;
 import io.sluicemq.base.option.ConfigValues;
@@ -137,20 +138,47 @@ final class SlowConsumerConfigReader {
                 continue; // already reported by the YAML reader
             }
             String path = AddressSettingsReader.path(AddressConfigKeys.TOPICS, i);
-            if (!settings.has(AddressConfigKeys.SLOW_CONSUMER)) {
-                problems.add(ConfigProblem.of(settings.location(), path, path + " has no 'slow-consumer': expected "
-                        + "thresholds and a policy"));
-                continue;
-            }
             Optional<String> error = validateKey(key.get(), rules.keySet());
             error.ifPresent(text -> reject(settings, AddressConfigKeys.TOPIC_KEY, path, "'" + key.get() + "' " + text,
                     problems));
-            SlowConsumerSettings rule = read(settings, path, problems);
+            SlowConsumerSettings rule = readRequired(settings, path, problems);
             if (rule != null && error.isEmpty()) {
                 rules.put(key.get(), new TopicRule(key.get(), rule));
             }
         }
         return new SlowConsumerTopicRules(List.copyOf(rules.values()));
+    }
+
+    /** A subscription can have any name, so each rule must be compatible with the catch-all limits. */
+    static List<SubscriberRule> subscribers(
+            List<ConfigValues> list, AddressSettings addresses, List<ConfigProblem> problems) {
+        List<SubscriberRule> rules = new ArrayList<>();
+        for (int i = 0; i < list.size(); i++) {
+            ConfigValues item = list.get(i);
+            String path = AddressSettingsReader.path(AddressConfigKeys.SUBSCRIBERS, i);
+            if (readRequired(item, path, problems) instanceof SlowConsumerSettings rule) {
+                checkCatchAllLimits(rule, item, path, addresses, problems);
+                item.find(AddressConfigKeys.SUBSCRIBER_MATCH)
+                        .ifPresent(match -> rules.add(new SubscriberRule(match, rule)));
+            }
+        }
+        return rules;
+    }
+
+    private static @Nullable SlowConsumerSettings readRequired(ConfigValues item, String path,
+            List<ConfigProblem> problems) {
+        if (!item.has(AddressConfigKeys.SLOW_CONSUMER)) {
+            problems.add(ConfigProblem.of(item.location(), path,
+                    path + " has no 'slow-consumer': expected thresholds and a policy"));
+        }
+        return read(item, path, problems);
+    }
+
+    private static void checkCatchAllLimits(@Nullable SlowConsumerSettings rule, ConfigValues item, String path,
+            AddressSettings settings, List<ConfigProblem> problems) {
+        AddressSettingsReader.sampleNames("#").stream()
+                .flatMap(name -> conflict(rule, settings.limitsOf(name)).stream()).findFirst()
+                .ifPresent(reason -> rejectPolicy(item, path, reason, problems));
     }
 
     private static Optional<String> validateKey(String key, Collection<String> before) {
@@ -163,8 +191,6 @@ final class SlowConsumerConfigReader {
 
     /** A queue bound to a topic can have any name, so the rule must be compatible with the catch-all limits. */
     static void checkTopics(List<ConfigValues> list, AddressSettings settings, List<ConfigProblem> problems) {
-        List<AddressLimits> general = new ArrayList<>();
-        AddressSettingsReader.sampleNames("#").forEach(name -> general.add(settings.limitsOf(name)));
         for (int i = 0; i < list.size(); i++) {
             Optional<String> key = list.get(i).find(AddressConfigKeys.TOPIC_KEY);
             SlowConsumerSettings rule = settings.topics().rules().stream()
@@ -173,9 +199,7 @@ final class SlowConsumerConfigReader {
                     .findFirst()
                     .orElse(null);
             String path = AddressSettingsReader.path(AddressConfigKeys.TOPICS, i);
-            ConfigValues item = list.get(i);
-            general.stream().flatMap(limits -> conflict(rule, limits).stream()).findFirst()
-                    .ifPresent(reason -> rejectPolicy(item, path, reason, problems));
+            checkCatchAllLimits(rule, list.get(i), path, settings, problems);
         }
     }
 

@@ -50,7 +50,7 @@ public final class SettingOverrides {
 
     /** Validates {@code address-settings} entries; {@code problems} holds those found while reading them. */
     public static List<AddressRule> rules(List<ConfigValues> sections, List<ConfigProblem> problems) {
-        AddressSettings settings = AddressSettingsReader.addresses(sections, List.of(), problems);
+        AddressSettings settings = AddressSettingsReader.addresses(sections, List.of(), List.of(), problems);
         requireNone(problems);
         return settings.rules();
     }
@@ -119,7 +119,7 @@ public final class SettingOverrides {
         stored.addressSettings().forEach((match, values) -> {
             // Each change was validated on its own; a later one may leave an earlier key without effect.
             AddressRule override = AddressSettingsReader
-                    .addresses(List.of(section(match, values, new HashMap<>())), List.of(), new ArrayList<>())
+                    .addresses(List.of(section(match, values, new HashMap<>())), List.of(), List.of(), new ArrayList<>())
                     .rules()
                     .getFirst();
             merged.merge(match, override, (configured, own) -> AddressRule.merge(List.of(own, configured)));
@@ -147,7 +147,7 @@ public final class SettingOverrides {
         }
         AddressSettings addresses = new AddressSettings(
                 List.copyOf(merged.values()), base.addressSettings().topics(), policies(hosts, base, stored))
-                .withRouting(base.addressSettings().routing());
+                .withRouting(base.addressSettings().routing()).withSubscribers(base.addressSettings().subscribers());
         return base.withShared(
                 List.copyOf(hosts), base.accounts(), base.limits(), addresses, sizes, quotas, base.declarations());
     }

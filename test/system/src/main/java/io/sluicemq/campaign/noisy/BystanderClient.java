@@ -1,5 +1,9 @@
 package io.sluicemq.campaign.noisy;
 
+import java.util.List;
+import com.rabbitmq.client.MessageProperties;
+import com.rabbitmq.client.Connection;
+import com.rabbitmq.client.Channel;
 import io.sluicemq.campaign.noisy.ProtocolDriver.SessionMode;
 import java.io.IOException;
 import java.net.URI;
@@ -54,6 +58,22 @@ final class BystanderClient {
                 connection.publish("bystander", bodyBytes, true);
                 connection.receive();
             }
+        });
+    }
+
+    /** Returns a bystander with the workload's user. It replies to a persistent request through a new queue. */
+    static BystanderClient sharingUser(Connection connection, WorkloadClients clients) throws Exception {
+        Channel channel = connection.createChannel();
+        channel.confirmSelect();
+        String requests = channel.queueDeclare("bystander-requests", true, false, false, null).getQueue();
+        return new BystanderClient("same user's", clients, false, bodyBytes -> {
+            String replies = channel.queueDeclare().getQueue();
+            for (String queue : List.of(requests, replies)) {
+                channel.basicPublish("", queue, MessageProperties.PERSISTENT_BASIC, new byte[bodyBytes]);
+                channel.waitForConfirmsOrDie();
+                WorkloadClients.check(channel.basicGet(queue, true) != null, "a confirmed message is not in " + queue);
+            }
+            channel.queueDelete(replies);
         });
     }
 

@@ -11,7 +11,7 @@ import java.util.SplittableRandom;
 /** One to three kinds of misbehavior that overlap. The seed determines them. */
 record ExhaustionPlan(long seed, List<Noise> noises) {
 
-    /** In the order in which they start. The last uses up its user's share of the disk. */
+    /** In the order in which they start. The last uses up its application's share of the disk. */
     enum Kind {
         STALLED_READERS,
         SILENT_SOCKETS,
@@ -20,6 +20,10 @@ record ExhaustionPlan(long seed, List<Noise> noises) {
         RECONNECT_STORM,
         OLD_PASSWORD,
         FLOOD,
+        LEAKED_QUEUES,
+        /** A user who may only read subscribes to all topics, including that of a bystander. */
+        TEMPORARY_READER,
+        DEAD_LETTER_TOPOLOGY,
         ABANDONED_SUBSCRIPTION
     }
 
@@ -32,12 +36,13 @@ record ExhaustionPlan(long seed, List<Noise> noises) {
                 case IDLE_HTTP_SOCKETS -> connections + " " + kind;
                 case STALLED_READERS, SILENT_SOCKETS, UNFINISHED_LOGINS ->
                     connections + " " + kind + " " + protocol + "/" + transport;
+                case LEAKED_QUEUES, DEAD_LETTER_TOPOLOGY -> kind.toString();
                 default -> kind + " " + protocol + "/" + transport;
             };
         }
     }
 
-    /** Any eight consecutive seeds include every kind. */
+    /** Any eleven consecutive seeds include every kind. */
     static ExhaustionPlan of(long seed) {
         SplittableRandom random = new SplittableRandom(seed);
         Set<Kind> kinds = EnumSet.of(Kind.values()[Math.floorMod(seed, Kind.values().length)]);

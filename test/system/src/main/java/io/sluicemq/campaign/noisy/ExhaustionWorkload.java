@@ -1,5 +1,10 @@
 package io.sluicemq.campaign.noisy;
 
+import java.util.concurrent.atomic.AtomicInteger;
+import java.util.function.BooleanSupplier;
+import java.util.Map;
+import com.rabbitmq.client.ShutdownSignalException;
+import com.rabbitmq.client.AMQP;
 import com.rabbitmq.client.Channel;
 import com.rabbitmq.client.Connection;
 import com.rabbitmq.client.ConnectionFactory;
@@ -26,12 +31,16 @@ final class ExhaustionWorkload {
     /** This is also the password. */
     static final String USER = "noisy";
 
+    /** A user who may only read. This is also the password. */
+    static final String READER = "reader";
+
     /** How long all kinds overlap. A bystander that they block must reach its limit of one second. */
     private static final Duration HOLD = Duration.ofMillis(1200);
     private static final Duration BLOCKED = Duration.ofMillis(500);
     /** The broker may admit a flood of connections slowly, once they have used their share. */
     private static final Duration CONNECTING = Duration.ofSeconds(4);
     private static final String ABANDONED = "abandoned";
+    private static final long DISK_BYTES = 640L << 20;
     private static final int STORM_CLIENTS = 16;
     private static final int PRODUCERS = 8;
 
@@ -83,6 +92,9 @@ final class ExhaustionWorkload {
             case RECONNECT_STORM -> startStorm(noise, USER);
             case OLD_PASSWORD -> startStorm(noise, "old");
             case FLOOD -> startFlood(noise);
+            case LEAKED_QUEUES -> leakQueues();
+            case TEMPORARY_READER -> fillTemporarySubscription(noise);
+            case DEAD_LETTER_TOPOLOGY -> startTopology();
             case ABANDONED_SUBSCRIPTION -> fillDisk(noise);
         }
     }
@@ -105,6 +117,101 @@ final class ExhaustionWorkload {
         for (DeviceConnection producer : producers(noise)) {
             untilDisconnected(() -> producer.publish("flood", 100, false));
         }
+    }
+
+    /** Reconnects after each refusal, with the same name or with a generated one, until it can declare nothing. */
+    private void leakQueues() throws Exception {
+        List<String> queues = new ArrayList<>();
+        cleanups.add(() -> {
+            try (Connection owner = connectAmqp()) {
+                Channel channel = owner.createChannel();
+                for (String queue : queues) {
+                    channel.queueDelete(queue);
+                    clients.recordProgress();
+                }
+            }
+        });
+        for (int before = -1; queues.size() > before;) {
+            before = queues.size();
+            Connection leaker =
+                    connectAmqp(broker, USER, plan.seed() % 2 == 0 ? "leaker" : "rabbitConnectionFactory#1a2b:" + before);
+            Channel channel = leaker.createChannel();
+            while (succeeds(() -> queues.add(channel.queueDeclare("", false, false, false, null).getQueue()))) {
+                clients.recordProgress();
+            }
+            leaker.abort();
+        }
+        WorkloadClients.check(!queues.isEmpty(), "the application could not declare its first queue");
+    }
+
+    /** The publishes must all be confirmed, so a reader that stops them for good causes a standstill. */
+    private void fillTemporarySubscription(Noise noise) throws Exception {
+        int variant = (int) Math.floorMod(plan.seed() / ExhaustionPlan.Kind.values().length, 4L);
+        BooleanSupplier subscribed = () -> true; // a client that does not read cannot tell
+        if (variant == 0) {
+            DeviceConnection reader = open(noise);
+            reader.logIn(READER, READER, "", false);
+            reader.subscribe("#", false);
+        } else {
+            Connection reader = connectAmqp(broker, READER, null);
+            connections.add(reader::abort);
+            Channel channel = reader.createChannel();
+            String queue = channel.queueDeclare("", false, variant != 3, true, switch (variant) {
+                case 1 -> Map.<String, Object>of("x-last-value-key", RandomTopology.LAST_VALUE_KEY);
+                case 2 -> Map.<String, Object>of("x-qpid-capacity", 1 << 20);
+                default -> Map.<String, Object>of();
+            }).getQueue();
+            channel.basicQos(1);
+            channel.basicConsume(queue, (_, _) -> {}, _ -> {});
+            channel.queueBind(queue, "amq.topic", "#");
+            subscribed = channel::isOpen;
+        }
+        try (Connection producer = connectAmqp(broker, USER, "producer")) {
+            Channel channel = producer.createChannel();
+            channel.confirmSelect();
+            byte[] body = new byte[variant == 1 ? 1 : 50_000];
+            for (int sent = 0; subscribed.getAsBoolean() && (long) sent * body.length < DISK_BYTES;) {
+                for (int i = 0; i < (variant == 1 ? 2_000 : 50); i++) {
+                    channel.basicPublish("amq.topic", "readers", withKey(sent++, false), body);
+                }
+                channel.waitForConfirmsOrDie();
+                clients.recordProgress();
+            }
+        }
+    }
+
+    private static AMQP.BasicProperties withKey(int key, boolean persistent) {
+        return new AMQP.BasicProperties.Builder().deliveryMode(persistent ? 2 : 1)
+                .headers(Map.of(RandomTopology.LAST_VALUE_KEY, key)).build();
+    }
+
+    /** Publishes to a {@link RandomTopology} until the workload ends, which is at least two seconds later. */
+    private void startTopology() throws Exception {
+        RandomTopology topology = new RandomTopology(plan.seed());
+        try (Connection owner = connectAmqp(broker, USER, "topology")) {
+            topology.declare(owner.createChannel());
+        }
+        cleanups.add(() -> {
+            try (Connection owner = connectAmqp()) {
+                topology.delete(owner.createChannel());
+            }
+        });
+        Connection producer = connectAmqp(broker, USER, "topology");
+        connections.add(() -> producer.abort((int) BLOCKED.toMillis()));
+        Channel channel = producer.createChannel();
+        channel.confirmSelect();
+        byte[] body = new byte[List.of(1, 10_000, 1 << 20).get((int) Math.floorMod(plan.seed(), 3L))];
+        AtomicInteger keys = new AtomicInteger();
+        untilDisconnected(() -> {
+            try {
+                channel.basicPublish("amq.topic", RandomTopology.TOPIC,
+                        withKey(keys.incrementAndGet(), plan.seed() % 4 != 0), body);
+                channel.waitForConfirms();
+            } catch (ShutdownSignalException closed) {
+                throw new IOException(closed);
+            }
+        });
+        Thread.sleep(Duration.ofSeconds(2));
     }
 
     /** Publishes to an offline MQTT session, or to a queue without a consumer, until the confirms stop. */
@@ -150,14 +257,19 @@ final class ExhaustionWorkload {
     // ---- clients
 
     private Connection connectAmqp() throws IOException, TimeoutException {
+        return connectAmqp(broker, USER, null);
+    }
+
+    /** @param name the connection name, or null */
+    static Connection connectAmqp(BrokerEndpoints broker, String user, String name) throws IOException, TimeoutException {
         ConnectionFactory factory = new ConnectionFactory();
         factory.setHost("127.0.0.1");
         factory.setPort(broker.port());
-        factory.setUsername(USER);
-        factory.setPassword(USER);
+        factory.setUsername(user);
+        factory.setPassword(user);
         factory.setHandshakeTimeout(60_000);
         factory.setAutomaticRecoveryEnabled(false);
-        return factory.newConnection();
+        return factory.newConnection(name);
     }
 
     private DeviceConnection open(Noise noise) throws IOException {

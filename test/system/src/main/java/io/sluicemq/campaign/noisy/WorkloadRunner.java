@@ -1,5 +1,6 @@
 package io.sluicemq.campaign.noisy;
 
+import com.rabbitmq.client.Connection;
 import io.sluicemq.harness.BrokerProcess;
 import java.io.IOException;
 import java.time.Duration;
@@ -70,15 +71,22 @@ record WorkloadRunner(
                     bystanders.add(BystanderClient.connected(protocol, sameHost, false, endpoints != null));
                     bystanders.add(BystanderClient.connected(protocol, otherHost, largeMessages, endpoints != null));
                 }
+                Connection sameUser = endpoints == null
+                        ? null
+                        : ExhaustionWorkload.connectAmqp(endpoints, ExhaustionWorkload.USER, "bystander");
                 if (endpoints != null) {
                     bystanders.add(
                             BystanderClient.reconnecting(endpoints, DeviceConnection.Transport.WEBSOCKET, sameHost));
                     bystanders.add(BystanderClient.reconnecting(endpoints, DeviceConnection.Transport.TLS, otherHost));
                     bystanders.add(BystanderClient.probing(endpoints, sameHost));
+                    bystanders.add(BystanderClient.sharingUser(sameUser, sameHost));
                 }
                 workload.run(noisy);
                 for (BystanderClient bystander : bystanders) {
                     bystander.finish();
+                }
+                if (sameUser != null) {
+                    sameUser.close();
                 }
                 WorkloadClients.check(broker.failedTasks() == 0, "an event loop task threw an exception");
                 done.countDown();

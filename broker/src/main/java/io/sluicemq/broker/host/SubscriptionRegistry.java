@@ -1,0 +1,172 @@
+package io.sluicemq.broker.host;
+
+import io.sluicemq.api.auth.Permission;
+import io.sluicemq.api.auth.UserPrincipal;
+import io.sluicemq.api.auth.VirtualHostPermissions;
+import io.sluicemq.api.topology.AddressOperations;
+import io.sluicemq.api.topology.QueueKind;
+import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
+import io.sluicemq.base.LoopOwned;
+import io.sluicemq.broker.eventloop.QueueProxy;
+import io.sluicemq.broker.queue.Queue;
+import io.sluicemq.broker.queue.slowconsumer.SubscriptionTerms;
+import io.sluicemq.broker.routing.Binding;
+import io.sluicemq.broker.settings.AddressFullPolicy;
+import io.sluicemq.broker.settings.AddressLimits;
+import io.sluicemq.broker.settings.AddressSettings;
+import io.sluicemq.broker.settings.SlowConsumerPolicy;
+import io.sluicemq.broker.settings.SlowConsumerSettings;
+import io.sluicemq.broker.settings.options.QueueOptions;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Knows which queues of a virtual host subscribe to an exchange and who declared them, and derives their
+ * {@link SubscriptionTerms}. A queue remains a subscription when its bindings are removed. Owned by the topology's loop.
+ */
+@LoopOwned
+final class SubscriptionRegistry {
+
+    /** @param rule takes precedence over the settings that the queue's name and topics select */
+    record Resolved(SubscriptionTerms terms, @Nullable SlowConsumerSettings rule, boolean ignoresName) {}
+
+    private static final Resolved KEPT = new Resolved(SubscriptionTerms.KEPT, null, false);
+
+    private final VirtualHost host;
+    /** Whether each subscription may stop producers, because its user may publish to all that it subscribes to. */
+    private final Map<QueueProxy, Boolean> trusted = new HashMap<>();
+    /** The logins of the queues that external users have declared. The broker can look up only local users. */
+    private final Map<QueueProxy, UserPrincipal> externalUsers = new HashMap<>();
+    /** The recovered queues of the users that have not logged in since, by user ID. */
+    private final Map<String, List<QueueProxy>> awaitingLogin = new HashMap<>();
+
+    SubscriptionRegistry(VirtualHost host) {
+        this.host = host;
+    }
+
+    void onDeclared(QueueProxy queue, UserPrincipal user) {
+        if (user.external() != null) {
+            externalUsers.put(queue, user);
+        }
+    }
+
+    void onRestored(QueueProxy queue) {
+        if (queue.declaredBy() instanceof String id && isOfClient(queue) && userOf(queue) == null) {
+            awaitingLogin.computeIfAbsent(id, _ -> new ArrayList<>()).add(queue);
+        }
+    }
+
+    /** Returns the queues whose user has become known. */
+    List<QueueProxy> onLogin(UserPrincipal user) {
+        List<QueueProxy> queues = Objects.requireNonNullElse(awaitingLogin.remove(user.id()), List.<QueueProxy>of())
+                .stream().filter(each -> host.table().queue(each.queue().name()) == each).toList();
+        queues.forEach(each -> onDeclared(each, user));
+        return queues;
+    }
+
+    void onBound(QueueProxy queue, Binding binding, AddressSettings settings) {
+        QueueKind kind = queue.queue().kind();
+        if (kind.has(QueueKind.Rule.SUBSCRIBER) && kind.has(QueueKind.Rule.AWAITS_CONSUMERS)) {
+            trusted.put(queue,
+                    trusted.getOrDefault(queue, true) && (!dependsOnTrust(queue, settings) || mayPublish(queue, binding)));
+        }
+    }
+
+    /** Forgets the decisions of {@link #onBound}, which the caller repeats for all bindings. */
+    void resetTrust() {
+        trusted.replaceAll((_, _) -> true);
+    }
+
+    void onRemoved(QueueProxy queue) {
+        trusted.remove(queue);
+        externalUsers.remove(queue);
+    }
+
+    private static boolean isOfClient(QueueProxy queue) {
+        return queue.declaredBy() != null && !BrokerQueueOwner.USER.equals(queue.declaredBy());
+    }
+
+    private @Nullable UserPrincipal userOf(QueueProxy queue) {
+        if (externalUsers.get(queue) instanceof UserPrincipal external) {
+            return external;
+        }
+        return queue.declaredBy() instanceof String id ? host.config().users().apply(id, null) : null;
+    }
+
+    private @Nullable SlowConsumerSettings ruleOfUser(QueueProxy queue, AddressSettings settings) {
+        return !settings.subscribers().isEmpty() && userOf(queue) instanceof UserPrincipal user
+                ? settings.slowConsumerSettingsOf(user)
+                : null;
+    }
+
+    /** Avoids the cost of evaluating permissions for a subscription that has chosen nothing that stops producers. */
+    private boolean dependsOnTrust(QueueProxy proxy, AddressSettings settings) {
+        Queue queue = proxy.queue();
+        return isOfClient(proxy) && (isTemporary(queue) || ruleOfUser(proxy, settings) != null)
+                && (queue.options().rejectsOverflow() || stopsProducers(settings.limitsOf(queue.spec()))
+                        || blocks(settings.slowConsumerSettingsOf(queue.spec(), null)));
+    }
+
+    /** A user can bind an exchange of its own to any that it may read, so writing to its own proves nothing. */
+    private boolean mayPublish(QueueProxy queue, Binding binding) {
+        if (!(userOf(queue) instanceof UserPrincipal user)) {
+            return false;
+        }
+        VirtualHostPermissions permissions = user.permissionsIn(host.name(), "");
+        boolean ownExchange = user.id().equals(host.topology().userOfExchange(binding.source()));
+        return permissions.allowsKey(Permission.WRITE, binding.source(), binding.routingKey())
+                && (!ownExchange || permissions.allowsKey(Permission.WRITE, AddressOperations.TOPIC_EXCHANGE, null));
+    }
+
+    /** A durable queue that expires is not temporary, because its messages survive the disconnection of its reader. */
+    private static boolean isTemporary(Queue queue) {
+        QueueOptions options = queue.options();
+        return options.exclusive() || options.autoDelete() || options.deletedWithConnection()
+                || queue.spec().isNonDurableSubscription()
+                || !queue.spec().durable() && options.expiresMillis() != QueueOptions.NONE;
+    }
+
+    private static boolean stopsProducers(AddressLimits limits) {
+        return switch (limits.policy()) {
+            case BLOCK, FAIL -> limits.hasLimit();
+            case PAGE -> limits.pageLimitBytes() != AddressLimits.NONE;
+            case DROP, RING -> false;
+        };
+    }
+
+    static boolean blocks(@Nullable SlowConsumerSettings rule) {
+        return rule != null && rule.policy() == SlowConsumerPolicy.FLOW;
+    }
+
+    /** Returns the queue without the arguments that set its capacity, and optionally without its chosen name. */
+    static QueueSpec withoutChoices(QueueSpec spec, boolean withoutName) {
+        Map<String, @Nullable Object> arguments = new HashMap<>(spec.arguments());
+        arguments.remove(AddressLimits.CAPACITY);
+        return new QueueSpec(withoutName ? spec.kind().reservedName() : spec.name(), spec.durable(), spec.exclusive(),
+                spec.autoDelete(), arguments, spec.kind());
+    }
+
+    /** Returns null for a queue that is not a subscription. */
+    @Nullable
+    Resolved resolve(QueueProxy proxy, AddressSettings settings) {
+        if (!(trusted.get(proxy) instanceof Boolean mayStopProducers)) {
+            return null;
+        }
+        QueueSpec spec = proxy.spec();
+        boolean temporary = isTemporary(proxy.queue());
+        SlowConsumerSettings rule = ruleOfUser(proxy, settings);
+        if (!temporary && rule == null) {
+            return KEPT;
+        }
+        AddressLimits chosen = settings.limitsOf(spec);
+        AddressLimits operators = settings.limitsOf(withoutChoices(spec, !mayStopProducers));
+        boolean replaced = !mayStopProducers && stopsProducers(chosen) && !chosen.equals(operators);
+        boolean blocked = blocks(rule) || operators.policy() == AddressFullPolicy.BLOCK && operators.hasLimit();
+        return new Resolved(new SubscriptionTerms(temporary && !blocked, temporary && !mayStopProducers,
+                replaced ? operators : null), rule, !mayStopProducers);
+    }
+}

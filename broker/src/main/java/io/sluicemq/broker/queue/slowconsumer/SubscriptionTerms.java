@@ -1,0 +1,17 @@
+package io.sluicemq.broker.queue.slowconsumer;
+
+import io.sluicemq.broker.settings.AddressLimits;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * How far a queue that is bound to an exchange may stop the producers that it shares with other queues.
+ *
+ * @param endsAtShare whether it is deleted at its share of memory or disk, instead of blocking them
+ * @param endsAtOwnLimit whether it is deleted at a limit that its name or arguments select, instead of blocking or
+ *     rejecting them
+ * @param imposedLimits replaces the address limits that its name or arguments select; null if those apply
+ */
+public record SubscriptionTerms(boolean endsAtShare, boolean endsAtOwnLimit, @Nullable AddressLimits imposedLimits) {
+
+    public static final SubscriptionTerms KEPT = new SubscriptionTerms(false, false, null);
+}

@@ -1,0 +1,203 @@
+package io.sluicemq.broker.engine;
+
+import static io.sluicemq.broker.engine.SlowConsumerTestBroker.count;
+import static io.sluicemq.broker.engine.SlowConsumerTestBroker.deletingDurable;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.sluicemq.api.Completion;
+import io.sluicemq.api.admin.Counter;
+import io.sluicemq.api.auth.Permission;
+import io.sluicemq.api.auth.UserAccess;
+import io.sluicemq.api.auth.UserPrincipal;
+import io.sluicemq.api.auth.VirtualHostPermissions;
+import io.sluicemq.api.message.Message;
+import io.sluicemq.api.topology.TopologyOperations.BindingSpec;
+import io.sluicemq.api.topology.TopologyOperations.ExchangeSpec;
+import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
+import io.sluicemq.api.topology.TopologyOperations.QueueStatus;
+import io.sluicemq.broker.engine.TestBroker.RecordingCallback;
+import io.sluicemq.broker.engine.TestBroker.TestClient;
+import io.sluicemq.broker.engine.TestBroker.TestConsumer;
+import io.sluicemq.broker.settings.AddressConfigKeys;
+import io.sluicemq.broker.settings.AddressFullPolicy;
+import io.sluicemq.broker.settings.AddressRule;
+import io.sluicemq.broker.settings.AddressSettings;
+import io.sluicemq.broker.settings.SlowConsumerPolicy;
+import io.sluicemq.broker.settings.SubscriberRule;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
+
+/** A temporary reader cannot stop the writers, and an operator learns early of a durable one that will. */
+class SubscriptionShareTest {
+
+    private static final int DISK_BYTES = 1 << 20;
+    private static final String BODY = "x".repeat(8_000);
+    private static final int MESSAGES_PER_DISK = DISK_BYTES / BODY.length();
+
+    /** May write only to queues and exchanges of its own. */
+    private static final VirtualHostPermissions READ_ONLY = new VirtualHostPermissions() {
+        @Override
+        public boolean allows(Permission permission, String name) {
+            return permission != Permission.WRITE || name.startsWith("own");
+        }
+
+        @Override
+        public boolean allowsAllMatching(Permission permission, String bindingKey) {
+            return permission != Permission.WRITE;
+        }
+    };
+
+    private final UserPrincipal device =
+            UserPrincipal.named("device", new UserAccess(Map.of(), READ_ONLY).withGroups(Set.of("devices")));
+    private final UserPrincipal writing = UserPrincipal.named("writer", UserAccess.ALL);
+    private JournaledTestBroker broker;
+    private TestClient reader;
+    private TestClient writer;
+
+    private void start(AddressSettings settings) {
+        var setup = new JournaledTestBroker.Setup(2,
+                JournaledTestBroker.SMALL.withSegmentBytes(32 << 10).withCompaction(0.25, 1 << 30)).withMemory(256 << 10)
+                .withAddressSettings(settings);
+        broker = JournaledTestBroker.open(new JournaledTestBroker.Setup(2,
+                setup.config().withUsers((id, _) -> id.equals("device") ? device : writing), setup.options()));
+        broker.disk.setCapacityBytes(DISK_BYTES);
+        broker.advanceMillis(500);
+        reader = broker.connect(0, device);
+        writer = broker.connect(1, writing);
+    }
+
+    private static AddressSettings blockAt(String match, long messages) {
+        return new AddressSettings(List.of(AddressRule.of(match).with(AddressConfigKeys.MAX_SIZE_MESSAGES, messages)
+                .with(AddressConfigKeys.ADDRESS_FULL_POLICY, AddressFullPolicy.BLOCK)));
+    }
+
+    private void subscribe(TestClient client, String exchange, boolean durable, Map<String, Object> arguments) {
+        client.<QueueStatus>asks(reply -> client.client.topology()
+                .declareQueue(new QueueSpec("own", durable, !durable, false, arguments), reply)).result();
+        client.<Void>asks(reply -> client.client.topology()
+                .bind(new BindingSpec(exchange, "own", false, "news", Map.of()), reply)).result();
+    }
+
+    /** Returns how many of the messages are confirmed, each within a second. */
+    private int publish(int messages, String body) {
+        for (int i = 0; i < messages; i++) {
+            Message message = TestBroker.persistent("amq.topic", "news", body);
+            RecordingCallback<Void> confirm = writer.asks(reply -> {
+                Completion completion = writer.completion(reply);
+                writer.client.producers().publish(message, completion, new TestProducer(writer.loop));
+                completion.seal();
+            });
+            for (int waited = 0; waited == 0 || waited < 1000 && !confirm.done; waited += 20) {
+                broker.advanceMillis(20);
+            }
+            if (!confirm.done || confirm.error != null) {
+                return i;
+            }
+        }
+        return messages;
+    }
+
+    private boolean exists() {
+        return broker.queues().anyMatch(queue -> queue.name().equals("own"));
+    }
+
+    @Test
+    @Tag("full")
+    void shouldDisconnectATemporaryReaderAtItsShareOfTheDisk() {
+        start(AddressSettings.NONE);
+        subscribe(reader, "amq.topic", false, Map.of());
+        TestConsumer consumer = reader.consumes("own", 1);
+
+        assertThat(publish(MESSAGES_PER_DISK / 2, BODY)).isEqualTo(MESSAGES_PER_DISK / 2);
+        assertThat(consumer.tooSlow).isNull();
+        assertThat(publish(MESSAGES_PER_DISK, BODY)).isEqualTo(MESSAGES_PER_DISK);
+
+        assertThat(consumer.tooSlow).isNotNull();
+        assertThat(exists()).isFalse();
+        assertThat(broker.counters().get(Counter.SUBSCRIPTIONS_ENDED)).isEqualTo(1);
+    }
+
+    @Test
+    @Tag("full")
+    void shouldKeepADurableSubscriptionAndWarnLongBeforeItBlocks() {
+        start(AddressSettings.NONE);
+        subscribe(reader, "amq.topic", true, Map.of());
+
+        publish(MESSAGES_PER_DISK / 5, BODY);
+        assertThat(broker.counters().get(Counter.SUBSCRIPTIONS_NEAR_SHARE)).isZero();
+        assertThat(publish(MESSAGES_PER_DISK / 4, BODY)).isEqualTo(MESSAGES_PER_DISK / 4);
+        broker.advanceMillis(2_000);
+        assertThat(broker.counters().get(Counter.SUBSCRIPTIONS_NEAR_SHARE)).isEqualTo(1);
+
+        assertThat(publish(MESSAGES_PER_DISK, BODY)).isLessThan(MESSAGES_PER_DISK / 2);
+        assertThat(exists()).isTrue();
+        reader.<Long>asks(reply -> reader.client.topology().purgeQueue("own", reply)).result();
+        broker.advanceMillis(2_000);
+        assertThat(broker.counters().get(Counter.SUBSCRIPTIONS_NEAR_SHARE)).isZero();
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {"capacity", "length", "name", "exchange"})
+    void shouldDisconnectAReaderAtALimitThatItHasChosen(String choice) {
+        start(choice.equals("name") ? blockAt("own", 2) : AddressSettings.NONE);
+        reader.mayBeClosed = true;
+        if (choice.equals("exchange")) {
+            reader.<Void>asks(reply -> reader.client.topology()
+                    .declareExchange(new ExchangeSpec("own-exchange", "fanout", false, false, false, Map.of()), reply))
+                    .result();
+            reader.<Void>asks(reply -> reader.client.topology()
+                    .bind(new BindingSpec("amq.topic", "own-exchange", true, "#", Map.of()), reply)).result();
+        }
+        subscribe(reader, choice.equals("exchange") ? "own-exchange" : "amq.topic", false, switch (choice) {
+            case "length" -> Map.of("x-max-length", 2, "x-overflow", "reject-publish");
+            case "name" -> Map.of();
+            default -> Map.of("x-qpid-capacity", 600);
+        });
+
+        assertThat(publish(2, "m")).isEqualTo(2);
+        assertThat(exists()).isTrue();
+        assertThat(publish(3, "m")).isEqualTo(3);
+
+        assertThat(exists()).isFalse();
+        assertThat(reader.closedFor).startsWith("Consuming too slow.");
+    }
+
+    @Test
+    void shouldBlockAtTheCapacityOfAUserWhoMayPublish() {
+        start(AddressSettings.NONE);
+        subscribe(writer, "amq.topic", false, Map.of("x-qpid-capacity", 600));
+
+        assertThat(publish(5, "m")).isEqualTo(2);
+        assertThat(exists()).isTrue();
+    }
+
+    @Test
+    void shouldBlockAtAnOperatorsLimit() {
+        start(blockAt("#", 2));
+        subscribe(reader, "amq.topic", false, Map.of());
+
+        assertThat(publish(5, "m")).isEqualTo(2);
+        assertThat(exists()).isTrue();
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {"user:device", "group:devices"})
+    void shouldApplyThePolicyOfItsUserWhateverASubscriptionChooses(String match) {
+        start(new AddressSettings(List.of(AddressRule.of("own").withSlowConsumer(count(SlowConsumerPolicy.NOTIFY, 99))))
+                .withSubscribers(List.of(new SubscriberRule("group:others", count(SlowConsumerPolicy.NOTIFY, 99)),
+                        new SubscriberRule(match, deletingDurable(count(SlowConsumerPolicy.DELETE, 3))))));
+        subscribe(reader, "amq.topic", true, Map.of("x-qpid-capacity", 600));
+        assertThat(publish(5, "m")).isEqualTo(5);
+
+        broker = broker.stopAndReopen();
+        assertThat(exists()).isTrue();
+        broker.loops.advance(3 * SlowConsumerTestBroker.PERIOD);
+
+        assertThat(exists()).isFalse();
+    }
+}
