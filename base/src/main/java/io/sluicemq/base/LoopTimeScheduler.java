@@ -55,16 +55,18 @@ public final class LoopTimeScheduler {
         this.period = new SnapshotRef<>(new Period(loop.nanoTime(), 0, 0, List.of()));
     }
 
-    /** Returns the meter for a new connection of a user or source address, which the caller closes. */
-    public Meter open(Holder user) {
-        Account account = accounts.computeIfAbsent(user, Account::new);
+    /** Returns the meter for a new connection of an application or source address, which the caller closes. */
+    public Meter open(Holder holder) {
+        Account account = accounts.computeIfAbsent(holder.enclosing(Holder.Kind.USER), Account::new);
+        Application application = account.applications.computeIfAbsent(holder, Application::new);
+        application.connections++;
         if (account.connections++ == 0) {
             openAccounts++;
         }
-        return new Meter(account);
+        return new Meter(account, application);
     }
 
-    /** Returns the user that has used the most time recently, or null if the loop has no connections. */
+    /** Returns the application or user that has used the most time recently, or null if the loop has no connections. */
     public @Nullable Holder largestHolder() {
         Stream<Holder> current = accounts.values().stream()
                 .sorted(Comparator.comparingLong(each -> -each.periodNanos)).map(each -> each.user);
@@ -102,8 +104,9 @@ public final class LoopTimeScheduler {
                 boolean limited =
                         openAccounts > Math.min(1, account.connections) && account.periodYields >= MIN_REPORTED_YIELDS
                                 && used > PERIOD_NANOS / 4;
-                users.add(new HolderUsage(account.user, used, used, limited));
+                users.add(new HolderUsage(account.mainHolder(), used, used, limited));
             }
+            account.applications.values().forEach(each -> each.periodNanos = 0);
             account.periodNanos = 0;
             account.periodYields = 0;
         }
@@ -135,6 +138,7 @@ public final class LoopTimeScheduler {
             }
             if (user.limited()) {
                 limited.add(user.holder());
+                limited.add(user.holder().enclosing(Holder.Kind.USER));
             }
         });
         Stream<HolderUsage> holders = byHolder.entrySet().stream().map(each -> {
@@ -146,10 +150,29 @@ public final class LoopTimeScheduler {
                 periods.stream().mapToLong(Period::yields).sum(), largestFirst(holders).toList());
     }
 
-    private record Waiter(long virtualNanos, long sequence, Meter meter, Runnable resume) {}
+    private record Waiter(long virtualNanos, long sequence, Meter meter, Runnable resume) implements Runnable {
+        @Override
+        public void run() {
+            meter.application.waiting--;
+            resume.run();
+        }
+    }
+
+    private static final class Application {
+        final Holder holder;
+        int connections;
+        /** Each weighs the time of the others, so that all together get the turns of one. */
+        int waiting;
+        long periodNanos;
+
+        Application(Holder holder) {
+            this.holder = holder;
+        }
+    }
 
     private final class Account {
         final Holder user;
+        final Map<Holder, Application> applications = new HashMap<>(2);
         final PriorityQueue<Waiter> waiting =
                 new PriorityQueue<>(1,
                         Comparator.comparingLong(Waiter::virtualNanos).thenComparingLong(Waiter::sequence));
@@ -163,6 +186,12 @@ public final class LoopTimeScheduler {
 
         Account(Holder user) {
             this.user = user;
+        }
+
+        /** Returns the application that has used nearly all of the user's time in this period, or else the user. */
+        Holder mainHolder() {
+            return applications.values().stream().filter(each -> each.periodNanos >= periodNanos - periodNanos / 4)
+                    .map(each -> each.holder).findAny().orElse(user);
         }
 
         void scheduleRenewal() {
@@ -186,7 +215,7 @@ public final class LoopTimeScheduler {
                 if (!waiting.isEmpty()) {
                     scheduleRenewal();
                 }
-                due.forEach(each -> loop.execute(each.resume));
+                due.forEach(each -> loop.execute(each));
             }
         }
     }
@@ -194,6 +223,7 @@ public final class LoopTimeScheduler {
     /** Measures the time of one connection. */
     public final class Meter {
         private final Account account;
+        private final Application application;
         private long virtualNanos;
         /** The time since the latest {@link #start}, without that of other meters. */
         private long lastNanos;
@@ -201,8 +231,9 @@ public final class LoopTimeScheduler {
         /** How long it may work even if others have used up the quantum, so that a waiting connection cannot starve. */
         private long guaranteedNanos;
 
-        private Meter(Account account) {
+        private Meter(Account account, Application application) {
             this.account = account;
+            this.application = application;
         }
 
         /** Charges the loop's time to this connection from now on. Pass the result to {@link #stop}. */
@@ -219,13 +250,19 @@ public final class LoopTimeScheduler {
             switchTo(outer);
         }
 
+        private long weighted(long nanos) {
+            return account.applications.size() == 1 ? nanos : nanos * (1 + application.waiting);
+        }
+
         private void charge(long nanos) {
             lastNanos += nanos;
             nanosSinceTurn += nanos;
             guaranteedNanos -= nanos;
             // The upper bound forgives the time that a connection has used while no other was waiting.
             virtualNanos =
-                    Math.clamp(virtualNanos, account.virtualNanos, account.virtualNanos + LONE_QUANTUM_NANOS) + nanos;
+                    Math.clamp(virtualNanos, account.virtualNanos, account.virtualNanos + LONE_QUANTUM_NANOS)
+                            + weighted(nanos);
+            application.periodNanos += nanos;
             account.periodNanos += nanos;
             account.usedNanos += nanos;
             if (account.usedNanos > QUANTUM_NANOS / 4) {
@@ -251,7 +288,8 @@ public final class LoopTimeScheduler {
         public void awaitTurn(Runnable resume) {
             nanosSinceTurn = sinceNanos - loop.nanoTime();
             countYield();
-            long position = Math.max(virtualNanos, account.virtualNanos) + loop.nanoTime() - sinceNanos;
+            long position = Math.max(virtualNanos, account.virtualNanos) + weighted(loop.nanoTime() - sinceNanos);
+            application.waiting++;
             account.waiting.add(new Waiter(position, yields, this, resume));
             account.scheduleRenewal();
         }
@@ -264,6 +302,9 @@ public final class LoopTimeScheduler {
 
         /** Call once. */
         public void close() {
+            if (--application.connections == 0) {
+                account.applications.remove(application.holder);
+            }
             if (--account.connections == 0) {
                 openAccounts--;
                 if (accounts.size() - openAccounts > MAX_CLOSED_ACCOUNTS) {

@@ -1,6 +1,5 @@
 package io.sluicemq.security;
 
-import java.util.Set;
 import io.sluicemq.api.auth.Authenticator.Peer;
 import io.sluicemq.api.auth.SaslStep;
 import io.sluicemq.api.auth.UserAccess;
@@ -13,6 +12,7 @@ import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.Map;
 import java.util.Objects;
+import java.util.Set;
 import java.util.concurrent.atomic.AtomicLong;
 import org.jspecify.annotations.Nullable;
 

@@ -2,8 +2,6 @@ package io.sluicemq.broker.host;
 
 import static java.util.Objects.requireNonNull;
 
-import java.util.Objects;
-import io.sluicemq.broker.queue.slowconsumer.SubscriptionTerms;
 import io.sluicemq.api.auth.UserPrincipal;
 import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
 import io.sluicemq.base.Loop;
@@ -11,6 +9,7 @@ import io.sluicemq.base.LoopOwned;
 import io.sluicemq.broker.eventloop.QueueProxy;
 import io.sluicemq.broker.queue.Queue;
 import io.sluicemq.broker.queue.slowconsumer.SubscriptionKind;
+import io.sluicemq.broker.queue.slowconsumer.SubscriptionTerms;
 import io.sluicemq.broker.routing.Binding;
 import io.sluicemq.broker.routing.RoutingTable;
 import io.sluicemq.broker.settings.AddressSettings;
@@ -20,6 +19,7 @@ import java.util.HashMap;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
@@ -37,7 +37,8 @@ final class SlowConsumerSettingsUpdater {
 
     private static final AppliedSettings NONE = new AppliedSettings(null, SubscriptionKind.NONE, null);
     /** Most bound queues share this instance. */
-    private static final AppliedSettings KEPT = new AppliedSettings(null, SubscriptionKind.NONE, SubscriptionTerms.KEPT);
+    private static final AppliedSettings KEPT =
+            new AppliedSettings(null, SubscriptionKind.NONE, SubscriptionTerms.KEPT);
 
     private final Loop home;
     private final SubscriptionRegistry subscriptions;
@@ -154,7 +155,8 @@ final class SlowConsumerSettingsUpdater {
             SlowConsumerSettings byTopic = topics.rule(queue.name());
             SlowConsumerSettings rule = settings.slowConsumerSettingsOf(queue.spec(), byTopic);
             if (subscription != null && subscription.ignoresName() && SubscriptionRegistry.blocks(rule)) {
-                rule = settings.slowConsumerSettingsOf(SubscriptionRegistry.withoutChoices(queue.spec(), true), byTopic);
+                rule = settings.slowConsumerSettingsOf(SubscriptionRegistry.withoutChoices(queue.spec(), true),
+                        byTopic);
             }
             if (rule != null) {
                 return new AppliedSettings(rule, kind(queue, topics.has(queue.name())), terms);

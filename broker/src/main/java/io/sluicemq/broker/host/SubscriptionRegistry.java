@@ -72,7 +72,8 @@ final class SubscriptionRegistry {
         QueueKind kind = queue.queue().kind();
         if (kind.has(QueueKind.Rule.SUBSCRIBER) && kind.has(QueueKind.Rule.AWAITS_CONSUMERS)) {
             trusted.put(queue,
-                    trusted.getOrDefault(queue, true) && (!dependsOnTrust(queue, settings) || mayPublish(queue, binding)));
+                    trusted.getOrDefault(queue, true)
+                            && (!dependsOnTrust(queue, settings) || mayPublish(queue, binding)));
         }
     }
 

@@ -1,11 +1,14 @@
 package io.sluicemq.broker.host;
 
+import static java.util.Objects.requireNonNull;
+
 import io.sluicemq.api.BrokerError.Kind;
 import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.base.MixedKeyMap;
 import io.sluicemq.base.resource.Holder;
 import io.sluicemq.base.resource.Share;
+import io.sluicemq.broker.eventloop.QueueProxy;
 import io.sluicemq.broker.routing.Binding;
 import io.sluicemq.broker.routing.HeapSizeEstimator;
 import io.sluicemq.broker.routing.RoutingTable;
@@ -17,7 +20,8 @@ import org.jspecify.annotations.Nullable;
  * Charges one virtual host's queues, exchanges and bindings to topology memory, and remembers the holder of each.
  *
  * <p>A definition is charged to the connection that declared it, so one that leaks definitions is refused before the
- * other connections of its user. After a restart it is charged to that user.
+ * other connections of its application. After a restart, a queue and its bindings are charged to that application, and
+ * other definitions to an unknown application of the user.
  */
 @LoopOwned
 final class TopologyBudget {
@@ -52,10 +56,10 @@ final class TopologyBudget {
     }
 
     /** @param user null if it was not recorded */
-    Holder recoveredHolder(@Nullable String user) {
+    Holder recoveredHolder(@Nullable String user, String application) {
         return user == null || user.equals(BrokerQueueOwner.USER)
                 ? memory.holder().user(user == null ? "" : user)
-                : memory.holder().user(user).application("");
+                : memory.holder().user(user).application(application);
     }
 
     /** Charges a new definition regardless of the limit. */
@@ -66,7 +70,17 @@ final class TopologyBudget {
 
     /** Charges a recovered definition. May be called on the start-up thread. */
     void restore(Object definition, @Nullable String user, long bytes) {
-        charge(definition, recoveredHolder(user), bytes);
+        charge(definition, recoveredHolder(user, ""), bytes);
+    }
+
+    /** Charges a binding to the application of its queue, if both have the same user. */
+    void restore(Binding binding, @Nullable String user, RoutingTable<QueueProxy> table, long bytes) {
+        if (binding.kind() == Binding.Kind.QUEUE && table.queue(binding.destination()) instanceof QueueProxy queue
+                && user != null && user.equals(queue.declaredBy())) {
+            charge(binding, requireNonNull(queue.queue().holder().parent()), bytes);
+        } else {
+            restore(binding, user, bytes);
+        }
     }
 
     /** Does nothing for a predeclared exchange, which is not charged. */

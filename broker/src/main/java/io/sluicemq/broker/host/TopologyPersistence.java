@@ -107,7 +107,7 @@ public final class TopologyPersistence {
                 if (queue.kind().has(QueueKind.Rule.QUEUE_QUOTA)) {
                     host.usage().queues().acquire();
                 }
-                writer.budget().restore(new Named(Kind.QUEUE, queue.name()), each.declaredBy(),
+                writer.budget().charge(new Named(Kind.QUEUE, queue.name()), requireNonNull(queue.holder().parent()),
                         TopologyBudget.bytesOf(queue.spec(), queue.options()));
                 if (each.declaredBy() != null) {
                     host.queuesByUser().acquire(each.declaredBy());
@@ -121,7 +121,7 @@ public final class TopologyPersistence {
             if (table.bind(binding) instanceof RoutingTableUpdateResult.Applied<QueueProxy> applied) {
                 table = applied.table();
                 bindings++;
-                writer.budget().restore(binding, each.declaredBy(), TopologyBudget.bytesOf(binding, table));
+                writer.budget().restore(binding, each.declaredBy(), table, TopologyBudget.bytesOf(binding, table));
             }
         }
         published.publish(table);

@@ -554,7 +554,7 @@ public final class TopologyWriter {
     /** Adds a binding that a rule requires, even beyond the memory limit. A queue has at most one. */
     void bindUnlimited(Binding binding) {
         if (published.get().bind(binding) instanceof RoutingTableUpdateResult.Applied<QueueProxy> applied) {
-            budget.restore(binding, budget.userOf(new Named(Kind.QUEUE, binding.destination())),
+            budget.restore(binding, budget.userOf(new Named(Kind.QUEUE, binding.destination())), published.get(),
                     TopologyBudget.bytesOf(binding, published.get()));
             publishBinding(applied, binding);
         }
@@ -579,7 +579,11 @@ public final class TopologyWriter {
     }
 
     TopologyRecord declared(QueueProxy proxy) {
-        return TopologyRecord.QueueDeclared.of(host.name(), proxy.queue().id(), proxy.spec(), proxy.declaredBy(),
+        QueueSpec spec =
+                proxy.queue().holder().nameOf(Holder.Kind.APPLICATION) instanceof String name && !name.isEmpty()
+                        ? proxy.spec().with(RecoveredQueue.APPLICATION, name)
+                        : proxy.spec();
+        return TopologyRecord.QueueDeclared.of(host.name(), proxy.queue().id(), spec, proxy.declaredBy(),
                 proxy.ownership());
     }
 
@@ -599,13 +603,14 @@ public final class TopologyWriter {
         return context;
     }
 
-    QueueProxy recreate(RecoveredQueue each) {
+    QueueProxy recreate(RecoveredQueue recorded) {
+        RecoveredQueue each = recorded.withoutApplication();
         LoopContext context = nextContext();
         RouteFilter filter = host.extensions().stream().map(extension -> extension.filterOf(each.spec()))
                 .filter(Objects::nonNull).findFirst().orElse(null);
         QueueOptions options = each.optionsWith(host.filters(), filter);
         Queue queue = newQueue(context, each.spec(), options, each.id(), true, null,
-                budget.recoveredHolder(each.declaredBy()));
+                budget.recoveredHolder(each.declaredBy(), recorded.application()));
         return new QueueProxy(queue, context, each.declaredBy(), each.ownership());
     }
 

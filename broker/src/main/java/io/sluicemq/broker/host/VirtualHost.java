@@ -2,9 +2,9 @@ package io.sluicemq.broker.host;
 
 import static java.util.Objects.requireNonNull;
 
-import io.sluicemq.api.auth.UserPrincipal;
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.auth.ResourceQuotas;
+import io.sluicemq.api.auth.UserPrincipal;
 import io.sluicemq.api.message.MessageFilter;
 import io.sluicemq.api.topology.AddressOperations;
 import io.sluicemq.api.topology.QueueKind;
@@ -164,7 +164,8 @@ public final class VirtualHost implements RoutingView {
         this.addressRates = new AddressRateLimits(config.addressSettings(), home.loop());
         this.publishRate = new PublishRateLimit("virtual host '" + name + "'", usage.publishRate());
         this.recount = new MulticastRecount(this, home.loop());
-        this.slowConsumerSettings = new SlowConsumerSettingsUpdater(home.loop(), new SubscriptionRegistry(this), config.addressSettings(), table.get());
+        this.slowConsumerSettings = new SlowConsumerSettingsUpdater(home.loop(), new SubscriptionRegistry(this),
+                config.addressSettings(), table.get());
         this.topology =
                 new TopologyWriter(this, home, contexts, table, new TopologyBudget(share(Resource.TOPOLOGY_MEMORY)));
         table.get().exchanges().forEach(exchange -> updateExchangeAccount(exchange.name()));
@@ -657,7 +658,7 @@ public final class VirtualHost implements RoutingView {
             routesChanged();
         }
         if (before.rules().equals(next.rules()) && before.topics().equals(next.topics())
- && before.subscribers().equals(next.subscribers())
+                && before.subscribers().equals(next.subscribers())
                 && before.policiesOf(name).equals(policies())) {
             applied.forEach(each -> each.complete(null)); // only other tenants' policies have changed
             return;

@@ -1,7 +1,5 @@
 package io.sluicemq.broker.queue;
 
-import io.sluicemq.broker.queue.slowconsumer.SubscriptionTerms;
-import io.sluicemq.broker.queue.slowconsumer.SubscriptionGuard;
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.BrokerError.Kind;
 import io.sluicemq.api.admin.MessageSelection;
@@ -28,7 +26,9 @@ import io.sluicemq.broker.queue.entry.QueueEntry;
 import io.sluicemq.broker.queue.index.PagedIndex;
 import io.sluicemq.broker.queue.pending.QueueState;
 import io.sluicemq.broker.queue.pending.QueueStore;
+import io.sluicemq.broker.queue.slowconsumer.SubscriptionGuard;
 import io.sluicemq.broker.queue.slowconsumer.SubscriptionKind;
+import io.sluicemq.broker.queue.slowconsumer.SubscriptionTerms;
 import io.sluicemq.broker.resource.capacity.CapacityAccount;
 import io.sluicemq.broker.resource.capacity.PublishRateLimit;
 import io.sluicemq.broker.resource.capacity.StoredMessageCharges;

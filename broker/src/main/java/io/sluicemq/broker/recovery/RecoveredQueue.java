@@ -6,12 +6,17 @@ import io.sluicemq.api.topology.Ownership;
 import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
 import io.sluicemq.broker.queue.checkpoint.RecoveredMessages;
 import io.sluicemq.broker.settings.options.QueueOptions;
+import java.util.LinkedHashMap;
+import java.util.Map;
 import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 
 /** A queue as replayed from the journal; {@code declaredBy} is null if no user has declared it. */
 public record RecoveredQueue(String host, long id, QueueSpec spec, @Nullable String declaredBy,
         Ownership ownership, RecoveredMessages messages) {
+
+    /** The argument that names the declaring application. It exists only in the journal. */
+    public static final String APPLICATION = "x-sluicemq-application";
 
     /** Selectors are parsed later, when the queue is created and the parser is available. */
     static final Function<String, @Nullable MessageFilter> NO_FILTER_YET = text -> null;
@@ -30,6 +35,20 @@ public record RecoveredQueue(String host, long id, QueueSpec spec, @Nullable Str
             throw new IllegalArgumentException(
                     "recovered queue '" + spec.name() + "' has unsupported arguments: " + e.error(), e);
         }
+    }
+
+    /** Returns an empty string if the record has none. */
+    public String application() {
+        return spec.arguments().get(APPLICATION) instanceof String name ? name : "";
+    }
+
+    /** Returns the queue with the arguments that its client declared. */
+    public RecoveredQueue withoutApplication() {
+        Map<String, @Nullable Object> arguments = new LinkedHashMap<>(spec.arguments());
+        arguments.remove(APPLICATION);
+        return new RecoveredQueue(host, id,
+                new QueueSpec(spec.name(), spec.durable(), spec.exclusive(), spec.autoDelete(), arguments, spec.kind()),
+                declaredBy, ownership, messages);
     }
 
     /** Returns the definition as the journal stores it: a tombstone is not durable. */

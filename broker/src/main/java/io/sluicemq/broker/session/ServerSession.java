@@ -109,7 +109,8 @@ public final class ServerSession implements BrokerSession, QueueOwner, UnsentMes
         this.registry = registry;
         this.budget = budget;
         this.application = budget.holder().enclosing(Holder.Kind.APPLICATION);
-        this.loopTime = context.tasks().time().open(host.holder().user(spec.user().name()));
+        this.loopTime =
+                context.tasks().time().open(host.holder().user(spec.user().name()).application(spec.application()));
         this.admin = spec.listener() instanceof AdminListener;
         this.protocol = context.metrics().protocol(spec.protocol());
         this.connectedMillis = context.loop().currentTimeMillis();

@@ -115,7 +115,7 @@ public final class SessionProducers
         this.matching = tasks.matching();
         this.listener = spec.listener();
         this.permit = new ConnectionPermit(storage.loop(), this, listener, registry.parkingLines());
-        this.input = memory.input().open(host.holder().user(spec.user().id()), this);
+        this.input = memory.input().open(session.application(), this);
         this.admission = new AdmissionController(
                 host, storage.loop(), metrics.counters(), memory, metrics.blockedNanos(), session,
                 false);

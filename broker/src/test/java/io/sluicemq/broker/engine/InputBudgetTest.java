@@ -36,7 +36,11 @@ class InputBudgetTest {
         int frames;
 
         Upload(String virtualHost) {
-            client = broker.connect(0, virtualHost);
+            this(broker.connect(0, virtualHost));
+        }
+
+        Upload(TestClient client) {
+            this.client = client;
         }
 
         void read() {
@@ -65,6 +69,19 @@ class InputBudgetTest {
                 upload.read();
             }
         }
+    }
+
+    @Test
+    void shouldNotMakeASmallApplicationWaitWithItsUser() {
+        List<Upload> stalled = uploads(100);
+        stall(stalled);
+        Upload bystander = new Upload(broker.connectNamed(0, "bystander"));
+
+        bystander.read();
+
+        assertThat(stalled).anyMatch(each -> each.client.awaitsInputMemory);
+        assertThat(bystander.heldBytes).isEqualTo(FRAME / 2);
+        assertThat(bystander.client.awaitsInputMemory).isFalse();
     }
 
     @ParameterizedTest

@@ -8,6 +8,7 @@ import io.sluicemq.testkit.ManualLoop;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.Stream;
+import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
@@ -56,5 +57,18 @@ class LoopTimeTest {
                 .anyMatch(each -> each.holder().equals(GREEDY) && each.limited());
         loop.loops().passTime(TimeUnit.SECONDS.toNanos(2));
         assertThat(LoopTimeScheduler.usageOf(List.of(scheduler)).holders()).isEmpty();
+    }
+
+    @Test
+    void shouldNotLetTheConnectionsOfOneApplicationTakeTheTurnsOfAnother() {
+        List<BusyConnection> many =
+                Stream.generate(() -> new BusyConnection(GREEDY.application("flood"))).limit(50).toList();
+        BusyConnection other = new BusyConnection(GREEDY.application("shop"));
+        for (int i = 0; i < 300; i++) {
+            loop.runIteration();
+        }
+
+        assertThat(other.steps).isGreaterThan(many.stream().mapToInt(each -> each.steps).sum() / 4);
+        assertThat(many).allMatch(each -> each.steps > 0);
     }
 }

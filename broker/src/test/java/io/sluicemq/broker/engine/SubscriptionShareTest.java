@@ -61,7 +61,8 @@ class SubscriptionShareTest {
 
     private void start(AddressSettings settings) {
         var setup = new JournaledTestBroker.Setup(2,
-                JournaledTestBroker.SMALL.withSegmentBytes(32 << 10).withCompaction(0.25, 1 << 30)).withMemory(256 << 10)
+                JournaledTestBroker.SMALL.withSegmentBytes(32 << 10).withCompaction(0.25, 1 << 30))
+                .withMemory(256 << 10)
                 .withAddressSettings(settings);
         broker = JournaledTestBroker.open(new JournaledTestBroker.Setup(2,
                 setup.config().withUsers((id, _) -> id.equals("device") ? device : writing), setup.options()));

@@ -52,6 +52,23 @@ class TopologyMemoryTest {
         };
     }
 
+    @Test
+    void shouldChargeADurableQueueToItsApplicationAfterARestart() {
+        Holder shop = Holder.virtualHost("/").user("guest").application("shop");
+        client = broker.connectNamed(0, "192.0.2.2:1 -> 192.0.2.1:5672 shop");
+        client.declaresDurable("q", Map.of());
+        bind("amq.direct", "key", Map.of()).result();
+        long charged = used();
+
+        for (int restart = 0; restart < 2; restart++) {
+            broker = broker.crashAndReopen();
+            assertThat(broker.engine.topologyMemory().share(shop).used()).isEqualTo(charged);
+            assertThat(broker.queue("q").holder()).isEqualTo(shop.address("q"));
+            assertThat(broker.queue("q").spec().arguments()).isEmpty();
+            broker.checkpoint();
+        }
+    }
+
     @ParameterizedTest
     @CsvSource({"queue, 250", "large queue, 5", "large exchange, 5", "large binding, 5", "nested binding, 5",
         "long pattern, 25"})

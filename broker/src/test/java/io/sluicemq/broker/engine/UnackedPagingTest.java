@@ -303,7 +303,7 @@ class UnackedPagingTest {
             client.publishes(TestBroker.message("", "q", "0", true, 0, Message.NO_TTL));
         }
         int limit = first.deliveries.size();
-        assertThat(limit).as("three quarters of half of the memory").isBetween(1780, 1900);
+        assertThat(limit).as("three quarters of half of the memory").isBetween(1730, 1850);
         assertThat(client.lowCalls + bystander.lowCalls).isZero();
 
         TestClient firstClient = client;
@@ -313,7 +313,7 @@ class UnackedPagingTest {
 
         firstClient.<Void>asks(first.port::cancel).result();
         firstClient.settlesAll(first.deliveries, Outcome.ACCEPTED).result();
-        assertThat(second.deliveries).as("resumed by another consumer's acknowledgements").hasSizeBetween(1780, 1900);
+        assertThat(second.deliveries).as("resumed by another consumer's acknowledgements").hasSizeBetween(1730, 1850);
         client.settlesAll(List.copyOf(second.deliveries), Outcome.ACCEPTED).result();
         assertThat(second.deliveries).hasSize(count - limit);
     }

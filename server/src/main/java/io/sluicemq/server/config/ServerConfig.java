@@ -147,7 +147,7 @@ public record ServerConfig(
                 HttpConfig.of(settings.section(HttpConfigKeys.HTTP)),
                 AddressSettingsReader.addresses(
                         settings.list(AddressConfigKeys.ADDRESS_SETTINGS), settings.list(AddressConfigKeys.TOPICS),
- settings.list(AddressConfigKeys.SUBSCRIBERS),
+                        settings.list(AddressConfigKeys.SUBSCRIBERS),
                         problems).withRouting(routing),
                 AddressSettingsReader.virtualHosts(
                         settings.list(VhostConfigKeys.VIRTUAL_HOST_LIMITS), virtualHosts, problems),

@@ -113,7 +113,7 @@ public final class ServerConfigKeys {
     /** The entries that a reload applies; all others require a restart. */
     public static final List<ConfigEntry> RELOADABLE =
             List.of(VIRTUAL_HOSTS, AddressConfigKeys.ADDRESS_SETTINGS, AddressConfigKeys.TOPICS,
-            AddressConfigKeys.SUBSCRIBERS,
+                    AddressConfigKeys.SUBSCRIBERS,
                     RoutingRuleConfig.DIVERTS, RoutingRuleConfig.VIRTUAL_TOPICS,
                     VhostConfigKeys.VIRTUAL_HOST_LIMITS, UserConfigKeys.USERS, UserConfigKeys.GROUPS,
                     UserConfigKeys.USERS_FILE, IdentityProviderConfig.OAUTH2, IdentityProviderConfig.LDAP,

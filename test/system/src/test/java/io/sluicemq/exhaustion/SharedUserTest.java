@@ -47,7 +47,7 @@ class SharedUserTest {
     static void start() throws Exception {
         broker = ExhaustedBroker.start(BrokerProcess.probed(64).temporaryData(), """
                   - {name: reader, password: reader, permissions: [{virtual-host: /, configure: ['regex:amq.gen.*'], write: ['regex:amq.gen.*'], read: ['#']}]}
-                limits: {message-memory: 1MiB, topology-memory: 1MiB}
+                limits: {message-memory: 1MiB, topology-memory: 2MiB}
                 io-threads: 2
                 address-settings: [{match: "#", default-last-value-key: k}]
                 """);

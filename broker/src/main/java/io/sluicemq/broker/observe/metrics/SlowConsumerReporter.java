@@ -1,7 +1,5 @@
 package io.sluicemq.broker.observe.metrics;
 
-import io.sluicemq.base.resource.Resource;
-import io.sluicemq.base.resource.Holder;
 import io.sluicemq.api.admin.BrokerEvent;
 import io.sluicemq.api.admin.BrokerEvent.Field;
 import io.sluicemq.api.admin.Counter;
@@ -9,6 +7,8 @@ import io.sluicemq.base.LogEvent;
 import io.sluicemq.base.LogRateLimiter;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
+import io.sluicemq.base.resource.Holder;
+import io.sluicemq.base.resource.Resource;
 import io.sluicemq.broker.observe.event.EventSource;
 import io.sluicemq.broker.settings.SlowConsumerSettings;
 import java.util.Locale;
@@ -101,7 +101,8 @@ public final class SlowConsumerReporter {
     }
 
     private void emit(Holder queue, String text) {
-        events.emit(BrokerEvent.Kind.SLOW_CONSUMER, queue.enclosing(Holder.Kind.VIRTUAL_HOST).name(), queue.name(), text,
+        events.emit(BrokerEvent.Kind.SLOW_CONSUMER, queue.enclosing(Holder.Kind.VIRTUAL_HOST).name(), queue.name(),
+                text,
                 Map.of(Field.QUEUE, queue.name(), Field.CONSUMER_TAG, "", Field.CONNECTION, ""));
     }
 

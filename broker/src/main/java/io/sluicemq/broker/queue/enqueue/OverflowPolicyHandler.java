@@ -2,7 +2,6 @@ package io.sluicemq.broker.queue.enqueue;
 
 import static java.util.Objects.requireNonNull;
 
-import io.sluicemq.broker.queue.slowconsumer.SubscriptionGuard;
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.admin.Counter;
 import io.sluicemq.api.message.DeadLetterEvent;
@@ -18,6 +17,7 @@ import io.sluicemq.broker.queue.index.PagedIndex;
 import io.sluicemq.broker.queue.paging.QueuePager;
 import io.sluicemq.broker.queue.pending.QueueState;
 import io.sluicemq.broker.queue.slowconsumer.SlowConsumerDetector;
+import io.sluicemq.broker.queue.slowconsumer.SubscriptionGuard;
 import java.util.LinkedHashMap;
 import java.util.LinkedHashSet;
 import java.util.List;
@@ -109,7 +109,8 @@ public final class OverflowPolicyHandler {
         long totalBytes = queue.pending().bodyBytes() + scheduled.bodyBytes() + bodyBytes;
         return !limit.isExceededBy(total, totalBytes)
                 || slowConsumers.guard() instanceof SubscriptionGuard guard && guard.endsInsteadOfRejecting()
-                        ? null : limit.error(total);
+                        ? null
+                        : limit.error(total);
     }
 
     /** Sets capacity aside for a transaction; returns the error, or null on success. */

@@ -2,7 +2,6 @@ package io.sluicemq.broker.queue.slowconsumer;
 
 import static java.util.Objects.requireNonNull;
 
-import io.sluicemq.broker.resource.container.MessageContainer;
 import io.sluicemq.api.admin.AddressView.ConsumerLag;
 import io.sluicemq.api.consumer.ConsumerTarget;
 import io.sluicemq.base.LoopOwned;
@@ -16,6 +15,7 @@ import io.sluicemq.broker.queue.entry.QueueEntry;
 import io.sluicemq.broker.queue.index.ReadyMessages;
 import io.sluicemq.broker.queue.pending.QueueState;
 import io.sluicemq.broker.resource.capacity.EffectiveQueueLimits;
+import io.sluicemq.broker.resource.container.MessageContainer;
 import io.sluicemq.broker.settings.SlowConsumerPolicy;
 import io.sluicemq.broker.settings.SlowConsumerSettings;
 import java.util.ArrayList;

@@ -1,10 +1,10 @@
 package io.sluicemq.broker.resource.capacity;
 
-import java.util.Objects;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.broker.settings.AddressFullPolicy;
 import io.sluicemq.broker.settings.AddressLimits;
 import io.sluicemq.broker.settings.SlowConsumerSettings;
+import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
 /**

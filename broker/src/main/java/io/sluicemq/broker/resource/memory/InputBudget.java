@@ -25,7 +25,8 @@ import java.util.concurrent.TimeUnit;
  * bodies, queued commands, blocked publishes and uncommitted sends. Owned by that loop.
  *
  * <p>It restricts the users that have reached their limit under the {@link io.sluicemq.base.resource.SharingRule}.
- * Restricted users can still exceed the budget, so each user may also hold an equal part of a quarter of it. Restricted
+ * Restricted users can still exceed the budget, so each user may also hold an equal part of a quarter of it. An
+ * application within its equal part of that is not restricted with its user. Restricted
  * connections read in small steps. One that exceeds its equal share moves what it can to the journal, and then needs a
  * turn to continue. It keeps the turn until it is within its share again, so turns cannot accumulate memory.
  *
@@ -64,13 +65,23 @@ public final class InputBudget {
         long bytes;
     }
 
+    private static final class Application {
+        final Holder holder;
+        long bytes;
+        int accounts;
+
+        Application(Holder holder) {
+            this.holder = holder;
+        }
+    }
+
     private static final class User {
 
         final Share share;
         long bytes;
         /** The ledger's copy of {@link #bytes}. It is updated in steps, because input changes with every message. */
         long chargedBytes;
-        int accounts;
+        final Map<Holder, Application> applications = new HashMap<>(2);
         int turns;
 
         User(Share share) {
@@ -116,12 +127,13 @@ public final class InputBudget {
                 holders.values().stream().sorted(Comparator.comparingLong(HolderUsage::used).reversed()).toList());
     }
 
-    /** Opens the account of a user's connection, which {@link Account#close} must end. */
-    public Account open(Holder user, Client client) {
+    /** Opens the account of an application's connection, which {@link Account#close} must end. */
+    public Account open(Holder application, Client client) {
+        Holder user = application.enclosing(Holder.Kind.USER);
         String virtualHost = Objects.requireNonNull(user.nameOf(Holder.Kind.VIRTUAL_HOST));
         Account account = new Account(virtualHost, tenants.computeIfAbsent(virtualHost, _ -> new Tenant()),
-                users.computeIfAbsent(user, _ -> new User(ledger.share(user))), client);
-        account.user.accounts++;
+                users.computeIfAbsent(user, _ -> new User(ledger.share(user))), application, client);
+        account.application.accounts++;
         account.tenant.accounts.add(account);
         accounts++;
         return account;
@@ -137,8 +149,9 @@ public final class InputBudget {
         return usedBytes > limitBytes - limitBytes / 4;
     }
 
-    private boolean restricts(User user) {
+    private boolean restricts(User user, Application application) {
         return mayRestrict() && user.bytes > limitBytes / 4 / users.size()
+                && application.bytes > limitBytes / 4 / users.size() / user.applications.size()
                 && (usedBytes > limitBytes || user.share.headroom() <= 0);
     }
 
@@ -201,15 +214,17 @@ public final class InputBudget {
         private final String virtualHost;
         private final Tenant tenant;
         private final User user;
+        private final Application application;
         private final Client client;
         private long bytes;
         private boolean closed;
         private boolean hasExtraTurn;
 
-        private Account(String virtualHost, Tenant tenant, User user, Client client) {
+        private Account(String virtualHost, Tenant tenant, User user, Holder application, Client client) {
             this.virtualHost = virtualHost;
             this.tenant = tenant;
             this.user = user;
+            this.application = user.applications.computeIfAbsent(application, Application::new);
             this.client = client;
         }
 
@@ -222,6 +237,7 @@ public final class InputBudget {
             if (!closed) {
                 bytes += deltaBytes;
                 tenant.bytes += deltaBytes;
+                application.bytes += deltaBytes;
                 charge(user, deltaBytes);
                 usedBytes += deltaBytes;
                 counters.add(Counter.INPUT_BYTES, deltaBytes);
@@ -233,7 +249,7 @@ public final class InputBudget {
 
         /** Returns the most bytes that the connection should read before the next {@link #check}. */
         public int maxReadBytes() {
-            return !closed && restricts(user)
+            return !closed && restricts(user, application)
                     ? Math.clamp(shareBytes() / 2, MIN_READ_BYTES, Integer.MAX_VALUE)
                     : Integer.MAX_VALUE;
         }
@@ -265,7 +281,7 @@ public final class InputBudget {
         }
 
         private boolean exceedsShare() {
-            return !closed && restricts(user) && bytes > shareBytes();
+            return !closed && restricts(user, application) && bytes > shareBytes();
         }
 
         private boolean takeTurn() {
@@ -308,7 +324,10 @@ public final class InputBudget {
             tenant.waiting.remove(this);
             tenant.accounts.remove(this);
             accounts--;
-            if (--user.accounts == 0) {
+            if (--application.accounts == 0) {
+                user.applications.remove(application.holder);
+            }
+            if (user.applications.isEmpty()) {
                 users.remove(user.share.holder());
             }
             if (tenant.accounts.isEmpty()) {

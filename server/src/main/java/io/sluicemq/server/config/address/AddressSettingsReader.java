@@ -97,7 +97,8 @@ public final class AddressSettingsReader {
     private AddressSettingsReader() {}
 
     public static AddressSettings addresses(
-            List<ConfigValues> list, List<ConfigValues> topics, List<ConfigValues> subscribers, List<ConfigProblem> problems) {
+            List<ConfigValues> list, List<ConfigValues> topics, List<ConfigValues> subscribers,
+            List<ConfigProblem> problems) {
         Map<String, PatternEntry> sections = new LinkedHashMap<>();
         for (int i = 0; i < list.size(); i++) {
             ConfigValues settings = list.get(i);

@@ -2,7 +2,6 @@ package io.sluicemq.server.config.address;
 
 import static io.sluicemq.server.config.address.AddressSettingsReader.reject;
 
-import io.sluicemq.broker.settings.SubscriberRule;
 import io.sluicemq.base.WildcardPattern;
 import io.sluicemq.base.option.ConfigProblem;
 import io.sluicemq.base.option.ConfigValues;
@@ -16,6 +15,7 @@ import io.sluicemq.broker.settings.SlowConsumerPolicy;
 import io.sluicemq.broker.settings.SlowConsumerSettings;
 import io.sluicemq.broker.settings.SlowConsumerTopicRules;
 import io.sluicemq.broker.settings.SlowConsumerTopicRules.TopicRule;
+import io.sluicemq.broker.settings.SubscriberRule;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Collection;

@@ -119,7 +119,8 @@ public final class SettingOverrides {
         stored.addressSettings().forEach((match, values) -> {
             // Each change was validated on its own; a later one may leave an earlier key without effect.
             AddressRule override = AddressSettingsReader
-                    .addresses(List.of(section(match, values, new HashMap<>())), List.of(), List.of(), new ArrayList<>())
+                    .addresses(List.of(section(match, values, new HashMap<>())), List.of(), List.of(),
+                            new ArrayList<>())
                     .rules()
                     .getFirst();
             merged.merge(match, override, (configured, own) -> AddressRule.merge(List.of(own, configured)));

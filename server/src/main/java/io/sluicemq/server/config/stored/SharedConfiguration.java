@@ -27,7 +27,7 @@ public final class SharedConfiguration {
     public static final List<ConfigEntry> ENTRIES = List.of(ServerConfigKeys.VIRTUAL_HOSTS, UserConfigKeys.USERS,
             UserConfigKeys.GROUPS,
             AddressConfigKeys.ADDRESS_SETTINGS, AddressConfigKeys.TOPICS, AddressConfigKeys.SUBSCRIBERS,
- VhostConfigKeys.VIRTUAL_HOST_LIMITS,
+            VhostConfigKeys.VIRTUAL_HOST_LIMITS,
             DeclarationConfigKeys.DECLARATIONS, RoutingRuleConfig.DIVERTS, RoutingRuleConfig.VIRTUAL_TOPICS);
 
     private static final ConfigLocation LOCATION = ConfigLocation.of("the cluster's settings");

@@ -1,14 +1,14 @@
 package io.sluicemq.campaign.noisy;
 
-import java.util.List;
-import com.rabbitmq.client.MessageProperties;
-import com.rabbitmq.client.Connection;
 import com.rabbitmq.client.Channel;
+import com.rabbitmq.client.Connection;
+import com.rabbitmq.client.MessageProperties;
 import io.sluicemq.campaign.noisy.ProtocolDriver.SessionMode;
 import java.io.IOException;
 import java.net.URI;
 import java.net.URLConnection;
 import java.time.Duration;
+import java.util.List;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.Future;

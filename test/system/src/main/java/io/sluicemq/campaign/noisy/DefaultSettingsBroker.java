@@ -36,7 +36,8 @@ final class DefaultSettingsBroker implements AutoCloseable {
                 diverts: [{name: copy, match: %6$s, type: topic, targets: [{name: %7$s, type: topic}]}]
                 listeners: {amqp: {}, tls: {port: %2$d, tls: {certificate: '%3$s', key: '%4$s'}}}
                 """.formatted(ExhaustionWorkload.USER, tlsPort, certificates.certificate("server"),
-                                certificates.key("server"), ExhaustionWorkload.READER, RandomTopology.TOPIC, RandomTopology.DIVERTED))
+                                certificates.key("server"), ExhaustionWorkload.READER, RandomTopology.TOPIC,
+                                RandomTopology.DIVERTED))
                 .data(directory.resolve("data")).start();
         endpointArguments = Stream.of(process.port(), tlsPort, process.httpUri().getPort(), certificates.trustStore())
                 .map(Object::toString).toArray(String[]::new);

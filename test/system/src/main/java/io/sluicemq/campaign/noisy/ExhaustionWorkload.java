@@ -1,13 +1,10 @@
 package io.sluicemq.campaign.noisy;
 
-import java.util.concurrent.atomic.AtomicInteger;
-import java.util.function.BooleanSupplier;
-import java.util.Map;
-import com.rabbitmq.client.ShutdownSignalException;
 import com.rabbitmq.client.AMQP;
 import com.rabbitmq.client.Channel;
 import com.rabbitmq.client.Connection;
 import com.rabbitmq.client.ConnectionFactory;
+import com.rabbitmq.client.ShutdownSignalException;
 import io.sluicemq.campaign.noisy.ExhaustionPlan.Noise;
 import io.sluicemq.campaign.noisy.WorkloadClients.ClientTask;
 import java.io.IOException;
@@ -17,8 +14,11 @@ import java.nio.channels.SocketChannel;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
 import java.util.concurrent.Future;
 import java.util.concurrent.TimeoutException;
+import java.util.concurrent.atomic.AtomicInteger;
+import java.util.function.BooleanSupplier;
 
 /**
  * Executes an {@link ExhaustionPlan} as the user {@link #USER}, and then removes what it has stored.
@@ -134,7 +134,8 @@ final class ExhaustionWorkload {
         for (int before = -1; queues.size() > before;) {
             before = queues.size();
             Connection leaker =
-                    connectAmqp(broker, USER, plan.seed() % 2 == 0 ? "leaker" : "rabbitConnectionFactory#1a2b:" + before);
+                    connectAmqp(broker, USER,
+                            plan.seed() % 2 == 0 ? "leaker" : "rabbitConnectionFactory#1a2b:" + before);
             Channel channel = leaker.createChannel();
             while (succeeds(() -> queues.add(channel.queueDeclare("", false, false, false, null).getQueue()))) {
                 clients.recordProgress();
@@ -261,7 +262,8 @@ final class ExhaustionWorkload {
     }
 
     /** @param name the connection name, or null */
-    static Connection connectAmqp(BrokerEndpoints broker, String user, String name) throws IOException, TimeoutException {
+    static Connection connectAmqp(BrokerEndpoints broker, String user, String name)
+            throws IOException, TimeoutException {
         ConnectionFactory factory = new ConnectionFactory();
         factory.setHost("127.0.0.1");
         factory.setPort(broker.port());

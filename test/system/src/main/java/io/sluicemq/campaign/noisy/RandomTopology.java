@@ -53,7 +53,8 @@ final class RandomTopology {
         if (last && random.nextBoolean()) {
             return arguments;
         }
-        arguments.put("x-dead-letter-exchange", step(last || random.nextInt(8) == 0 ? random.nextInt(step + 1) : step + 1));
+        arguments.put("x-dead-letter-exchange",
+                step(last || random.nextInt(8) == 0 ? random.nextInt(step + 1) : step + 1));
         switch (random.nextInt(3)) {
             case 0 -> arguments.put("x-max-length", 0);
             case 1 -> arguments.put("x-max-length", random.nextInt(1, 100));
