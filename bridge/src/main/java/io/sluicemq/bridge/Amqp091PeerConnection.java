@@ -31,7 +31,7 @@ import org.jspecify.annotations.Nullable;
 @LoopOwned
 final class Amqp091PeerConnection extends SessionPeerConnection implements Amqp091Client.Listener {
 
-    /** Holds the pulled messages of all links in a virtual host until they are stored. */
+    /** Holds the channels of all links in a virtual host, and their pulled messages until they are stored. */
     private static final String MEMORY_USER = "AMQP 0-9-1 links";
 
     final Share memory;

@@ -20,7 +20,7 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Finds the message for which another product ends an attachment, a session or the connection. Such an error does not name
- * its message, so a route then sends as many messages as were in flight one at a time, as <em>probes</em>. A probe that
+ * its message, so a route then sends one message at a time, as a <em>probe</em>, until the peer has accepted as many as were in flight. A probe that
  * meets the error again is refused, like a message that the peer has rejected. One instance serves all connections of an
  * entry.
  */
@@ -69,6 +69,7 @@ final class MessageIsolator {
     private final Loop loop;
     private final OneShotTimer turn;
     private @Nullable Incident lastIncident;
+    private boolean checksUserIds;
 
     MessageIsolator(Loop loop) {
         this.loop = loop;
@@ -78,6 +79,14 @@ final class MessageIsolator {
     /** @param sender passes a probe to the attachment */
     Prober open(String queue, Consumer<Delivery> sender) {
         return new Prober(queue, sender);
+    }
+
+    /**
+     * Returns whether the peer has denied access while messages were in flight. It may have objected to the user-id of
+     * one, which cannot be told from a missing permission.
+     */
+    boolean checksUserIds() {
+        return checksUserIds;
     }
 
     private void startTurn() {
@@ -118,14 +127,14 @@ final class MessageIsolator {
             startTurn();
         }
 
-        /** @param resolved whether the delivery was accepted or refused, and so is no longer a suspect */
-        void onSettled(Delivery delivery, boolean resolved) {
+        /** Only an accepted probe is progress, because each new connection meets the skipped messages again. */
+        void onSettled(Delivery delivery, boolean accepted) {
             if (!delivery.equals(probe)) {
                 return;
             }
             probe = null;
             endTurn();
-            if (resolved && suspects != null) {
+            if (accepted && suspects != null) {
                 suspects.failures = 0;
                 if (--suspects.remaining <= 0) {
                     forget();
@@ -149,6 +158,7 @@ final class MessageIsolator {
                 suspects = suspectsByQueue.computeIfAbsent(queue, _ -> new Suspects());
                 suspects.remaining = Math.max(suspects.remaining, unsettled);
             }
+            checksUserIds |= unsettled > 0 && cause != null && AmqpError.UNAUTHORIZED_ACCESS.equals(cause.getCondition());
             failed = true;
             endTurn();
         }
@@ -162,9 +172,13 @@ final class MessageIsolator {
                 return null;
             }
             boolean definite = DEFINITE_ERRORS.contains(met.cause.getCondition());
-            return ++suspects.failures >= (definite && met.routes == 1 ? 1 : UNCERTAIN_FAILURES)
-                    ? new Verdict(probe, met.cause, definite)
-                    : null;
+            if (!definite || met.routes > 1) {
+                suspects.failures = (suspects.failures + 1) % UNCERTAIN_FAILURES;
+                if (suspects.failures > 0) {
+                    return null;
+                }
+            }
+            return new Verdict(probe, met.cause, definite);
         }
 
         /** Call also when the queue is deleted. */

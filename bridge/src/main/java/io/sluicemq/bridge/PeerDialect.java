@@ -89,7 +89,8 @@ enum PeerDialect {
         return this == RABBITMQ && outcome instanceof Released;
     }
 
-    PeerLimits limits(String linkUser) {
-        return new PeerLimits(this == RABBITMQ ? linkUser : null, this != RABBITMQ, this != ACTIVEMQ);
+    /** @param checksUserIds whether the peer is known to accept only the link's user in a message's user-id */
+    PeerLimits limits(String linkUser, boolean checksUserIds) {
+        return new PeerLimits(this == RABBITMQ || checksUserIds ? linkUser : null, this != RABBITMQ, this != ACTIVEMQ);
     }
 }

@@ -393,8 +393,9 @@ final class RouteSender extends RouteAttachment implements PeerSender.Handler, L
         long now = loop.currentTimeMillis();
         if (peer.isForeign()) {
             String to = addressesEachMessage() ? addressOf(delivery) : null;
-            ForeignMessageCodec.encode(delivery, path, to, peer.dialect().limits(peer.entry().remoteUser()), now,
-                    encoder);
+            boolean checksUserIds = peer.isolator() instanceof MessageIsolator isolator && isolator.checksUserIds();
+            ForeignMessageCodec.encode(delivery, path, to,
+                    peer.dialect().limits(peer.entry().remoteUser(), checksUserIds), now, encoder);
         } else {
             StoredMessageCodec.encode(delivery, path, ofLink(delivery).topics(), now, encoder);
         }
@@ -412,6 +413,7 @@ final class RouteSender extends RouteAttachment implements PeerSender.Handler, L
         }
         if (outcome instanceof Accepted) {
             route.onTransferred(error() == null);
+            endProbe(delivery, true);
             settleLater(delivery, Outcome.ACCEPTED);
         } else if (cause != null && MESSAGE_ERRORS.contains(cause.getCondition())) {
             refuse(delivery, cause, Outcome.REJECTED);
@@ -433,7 +435,14 @@ final class RouteSender extends RouteAttachment implements PeerSender.Handler, L
     private void refuse(Delivery delivery, ErrorCondition cause, Outcome outcome) {
         route.onMessageRefused(describe(cause));
         ofLink(delivery).setRefusal(describe(cause));
+        endProbe(delivery, false);
         settleLater(delivery, outcome);
+    }
+
+    private void endProbe(Delivery delivery, boolean accepted) {
+        if (prober != null) {
+            prober.onSettled(ofLink(delivery), accepted);
+        }
     }
 
     /** The next connection would send a message again that this one has only skipped. */
@@ -454,9 +463,6 @@ final class RouteSender extends RouteAttachment implements PeerSender.Handler, L
     }
 
     private void settleLater(Delivery delivery, Outcome outcome) {
-        if (prober != null && outcome != Outcome.RELEASED && outcome != Outcome.REQUEUED) {
-            prober.onSettled(ofLink(delivery), true);
-        }
         if (!finished) {
             settlements.add(new Settlement(delivery, outcome));
             schedule();
@@ -469,9 +475,7 @@ final class RouteSender extends RouteAttachment implements PeerSender.Handler, L
             settlements = new ArrayList<>();
             settled += batch.size();
             for (Settlement each : batch) {
-                if (prober != null) {
-                    prober.onSettled(ofLink(each.delivery()), false);
-                }
+                endProbe(each.delivery(), false);
                 each.delivery().settle(each.outcome());
             }
         }

@@ -3,6 +3,9 @@ package io.sluicemq.peers;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
+import com.rabbitmq.client.Channel;
+import java.lang.management.ManagementFactory;
+import java.lang.management.ThreadMXBean;
 import com.rabbitmq.client.AMQP;
 import com.rabbitmq.client.Connection;
 import com.rabbitmq.client.ConnectionFactory;
@@ -74,6 +77,9 @@ final class PeerScenarios {
         if (peer.protocol().equals("amqp-0-9-1")) {
             // The configuration reader refuses these entries.
             List.of("bridge, always-async", "bridge, auto", "on-demand is refused").forEach(all::remove);
+            all.put("bridge dead-letters what the peer refuses", this::deadLetterRefused);
+            all.put("federation of messages with unusual headers", this::pullUnusual);
+            all.put("federation of 1,200 queues", this::manyQueues);
             all.put("paused federation keeps its source in use", this::pause);
             all.put("federation of a topic", this::federateTopic);
         }
@@ -113,9 +119,7 @@ final class PeerScenarios {
     }
 
     private void pause() throws Exception {
-        ConnectionFactory factory = new ConnectionFactory();
-        factory.setUri("amqp://127.0.0.1:" + peer.port());
-        try (Connection remote = factory.newConnection();
+        try (Connection remote = connect("amqp://127.0.0.1:" + peer.port());
                 BridgedBroker link = new BridgedBroker(peer, "federations", "guest", "queues: [paused]")) {
             var channel = remote.createChannel();
             channel.queueDeclare("paused", true, false, true, Map.of("x-expires", 600_000));
@@ -125,6 +129,95 @@ final class PeerScenarios {
                     .anyMatch(each -> each.state() == LinkState.NO_CAPACITY && each.messages() > 0));
             assertThat(channel.consumerCount("paused")).isPositive();
             expect(link, consumer, index -> true);
+        }
+    }
+
+    private Connection connect(String uri) throws Exception {
+        ConnectionFactory factory = new ConnectionFactory();
+        factory.setUri(uri);
+        return factory.newConnection();
+    }
+
+    private static AMQP.BasicProperties withHeader(String name, Object value) {
+        return new AMQP.BasicProperties.Builder().headers(Map.of(name, value)).build();
+    }
+
+    private static Object nested(int depth) {
+        return depth == 0 ? "leaf" : Map.of("n", nested(depth - 1));
+    }
+
+    private static void awaitReady(BridgedBroker link, Channel channel, String queue, long count) {
+        await().atMost(BridgedBroker.TIMEOUT).untilAsserted(
+                () -> assertThat(channel.messageCount(queue)).as("%s", link.describe()).isEqualTo(count));
+    }
+
+    /** With a prefetch of 1, no other message is in flight and duplicated when RabbitMQ closes the channel. */
+    private void deadLetterRefused() throws Exception {
+        peer.declare("refusing");
+        try (BridgedBroker link = new BridgedBroker(peer, "bridges", "guest",
+                "queues: ['refusing.#'], remote-address: /queues/refusing, forward: always, prefetch-size: 1");
+                Connection local = connect(link.broker.amqpUri(BridgedBroker.USER, BridgedBroker.USER, "/"));
+                Connection remote = connect("amqp://127.0.0.1:" + peer.port())) {
+            Channel channel = local.createChannel();
+            channel.queueDeclare("dead", true, false, false, null);
+            channel.queueDeclare("refusing.q", true, false, false,
+                    Map.of("x-dead-letter-exchange", "", "x-dead-letter-routing-key", "dead"));
+            for (AMQP.BasicProperties properties : List.of(
+                    new AMQP.BasicProperties.Builder().expiration("999999999999").build(), // above ten years
+                    withHeader("h", "x".repeat((128 << 10) - 40)),
+                    withHeader("h", nested(40)),
+                    new AMQP.BasicProperties.Builder().userId(BridgedBroker.USER).build())) {
+                channel.basicPublish("", "refusing.q", properties, new byte[1]);
+            }
+
+            awaitReady(link, remote.createChannel(), "refusing", 2);
+            awaitReady(link, channel, "dead", 2);
+        }
+    }
+
+    private void pullUnusual() throws Exception {
+        try (BridgedBroker link = link("federations", "unusual", "consumer-window-size: 0");
+                Connection remote = connect("amqp://127.0.0.1:" + peer.port())) {
+            List<AMQP.BasicProperties> all = List.of(withHeader("h", nested(40)), withHeader("h", nested(200)),
+                    withHeader("CC", List.of(1)), withHeader("h", "x".repeat((128 << 10) - 40)),
+                    new AMQP.BasicProperties.Builder().expiration("+600000").build());
+            Channel channel = remote.createChannel();
+            for (int i = 0; i < all.size(); i++) {
+                channel.basicPublish("", "unusual", all.get(i), new byte[] {(byte) i});
+            }
+
+            JMSConsumer consumer = consumer(link.local, "unusual");
+            for (int i = 0; i < all.size(); i++) {
+                assertThat(next(link, consumer).getBody(byte[].class)).containsExactly(i);
+            }
+        }
+    }
+
+    private void manyQueues() throws Exception {
+        int queues = 1200;
+        try (BridgedBroker link = new BridgedBroker(peer, "federations", "guest", "queues: ['many.#']");
+                Connection local = connect(link.broker.amqpUri(BridgedBroker.USER, BridgedBroker.USER, "/"));
+                Connection remote = connect("amqp://127.0.0.1:" + peer.port())) {
+            Channel upstream = remote.createChannel();
+            Channel channel = local.createChannel();
+            for (int i = 0; i < queues; i++) {
+                upstream.queueDeclare("many." + i, true, false, false, null);
+                upstream.basicPublish("", "many." + i, null, new byte[1]);
+                channel.queueDeclare("many." + i, true, false, false, null);
+            }
+            ThreadMXBean threads = ManagementFactory.getThreadMXBean();
+            int before = threads.getThreadCount();
+            threads.resetPeakThreadCount();
+            for (int i = 0; i < queues; i++) {
+                channel.basicConsume("many." + i, true, (_, _) -> {}, _ -> {});
+            }
+
+            link.awaitStatus(status -> assertThat(status.received()).isEqualTo(queues));
+            System.out.println("        threads of this process: " + before + " before, and at most "
+                    + threads.getPeakThreadCount() + " with the links");
+            // The consumers of this scenario have a thread per processor.
+            assertThat(threads.getPeakThreadCount())
+                    .isLessThan(before + Runtime.getRuntime().availableProcessors() + 10);
         }
     }
 
@@ -279,10 +372,8 @@ final class PeerScenarios {
 
     private void convert() throws Exception {
         try (BridgedBroker link = link("bridges", "converted", "forward: always")) {
-            ConnectionFactory factory = new ConnectionFactory();
-            factory.setUri(link.broker.amqpUri(BridgedBroker.USER, BridgedBroker.USER, "/"));
             byte[] body = {1, 2, 3};
-            try (Connection connection = factory.newConnection()) {
+            try (Connection connection = connect(link.broker.amqpUri(BridgedBroker.USER, BridgedBroker.USER, "/"))) {
                 AMQP.BasicProperties properties = new AMQP.BasicProperties.Builder()
                         .deliveryMode(2)
                         .userId(BridgedBroker.USER)

@@ -130,7 +130,7 @@ class Amqp091LinkTest extends LinkedBrokers {
                 "amqps://");
         Node node = start("new", yaml.formatted(""));
         node.publish("q", 0, 1);
-        eventually(() -> assertThat(node.status().reason()).contains("certification path"));
+        eventually(() -> assertThat(node.status().reason()).contains("not issued by a trusted CA"));
 
         node.reload(yaml.formatted(", tls: {ca: '" + certificates.certificate("ca") + "'}"));
 
@@ -195,10 +195,10 @@ class Amqp091LinkTest extends LinkedBrokers {
                 .anyMatch(link -> link.state() == LinkState.REFUSED
                         && link.toString().contains("size limit")));
 
-        int limit = (4 << 20) / 5;
+        int limit = 900 << 10;
         for (int i = 0; i < 8; i++) {
             old.channel.basicPublish("", "q", null, new byte[limit]);
-            node.channel.basicPublish("", "back", null, new byte[limit - 2048]); // a bridge also counts the header
+            node.channel.basicPublish("", "back", null, new byte[limit]);
         }
 
         eventually(() -> assertThat(sizes).hasSizeGreaterThanOrEqualTo(8).containsOnly(limit));

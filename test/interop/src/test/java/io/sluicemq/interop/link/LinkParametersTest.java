@@ -129,6 +129,35 @@ class LinkParametersTest extends LinkedBrokers {
         }
     }
 
+    /** The middle queue of the shovel has no dead-letter address, and its prefetch is below the number of refusals. */
+    @Test
+    void shouldShovelPastMessagesThatTheDestinationRefuses() throws Exception {
+        Node source = start("source", "").declare("from");
+        Node target = start("target", "limits: {frame-max: 8KiB, max-message-size: 64KiB}").declare("to");
+        Node node = start("a", HTTP);
+        call(node, "PUT", "parameters/shovel/%2F/s", "{'value': {%s, %s, 'src-prefetch-count': 2}}".formatted(
+                end("src", "amqp://127.0.0.1:" + source.port(), true, "from"),
+                end("dest", "amqp://127.0.0.1:" + target.port(), true, "to")), 201);
+        Object nested = "leaf";
+        for (int i = 0; i < 40; i++) {
+            nested = Map.of("n", nested);
+        }
+        // A frame has 20 bytes besides the properties, which have 13 besides this value.
+        for (Object header : List.of("x".repeat(8192 - 32), nested, "x".repeat(100_000), "x".repeat(8192 - 33))) {
+            source.channel.basicPublish("", "from", null, new byte[100_000]);
+            source.channel.basicPublish("", "from",
+                    new AMQP.BasicProperties.Builder().headers(Map.of("h", header)).build(), new byte[0]);
+        }
+        source.publish("from", 0, 10);
+
+        target.awaitReady("to", 12);
+        source.awaitReady("from", 0);
+        LinkStatus.Destination sender = node.broker.links().stream().flatMap(entry -> entry.destinations().stream())
+                .filter(LinkStatus.Destination::outgoing).findFirst().orElseThrow();
+        assertThat(sender.reasons()).isNotEmpty();
+        node.awaitReady(sender.queue(), 6);
+    }
+
     private static String end(String end, String uri, boolean queue, String name) {
         return ("'@-uri': '%s', " + (queue ? "'@-queue'" : "'@-exchange': 'amq.direct', '@-exchange-key'") + ": '%s'")
                 .replace("@", end).formatted(uri, name);

@@ -5,7 +5,7 @@ import picocli.CommandLine;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 
-/** Runs {@link BridgeSimulation} with consecutive seeds. */
+/** Runs {@link BridgeSimulation} and {@link PeerSimulation} with consecutive seeds. */
 @Command(
         name = "simulate-links",
         mixinStandardHelpOptions = true,
@@ -30,16 +30,18 @@ public final class BridgeSimulationCampaign implements Callable<Integer> {
     @Override
     public Integer call() {
         BridgeSimulation.Totals totals = new BridgeSimulation.Totals(0, 0, 0);
+        PeerSimulation.Totals peerTotals = new PeerSimulation.Totals(0, 0, 0);
         int failures = 0;
         for (int done = 1; done <= seeds; done++) {
             try {
                 totals = totals.plus(BridgeSimulation.run(first + done - 1, steps));
+                peerTotals = peerTotals.plus(PeerSimulation.run(first + done - 1, steps));
             } catch (AssertionError e) {
                 failures++;
                 e.printStackTrace(System.out);
             }
             if (done % 100 == 0 || done == seeds) {
-                System.out.println(done + " seeds from " + first + ", " + failures + " failed; " + totals);
+                System.out.println(done + " seeds from " + first + ", " + failures + " failed; " + totals + "; with refusals: " + peerTotals);
             }
         }
         return failures == 0 ? 0 : 1;

@@ -1,5 +1,7 @@
 package io.sluicemq.simulation.link;
 
+import io.sluicemq.api.transport.ProtocolEngine;
+import io.sluicemq.api.transport.TransportConnection;
 import io.sluicemq.simulation.InvariantViolationError;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -13,8 +15,6 @@ import java.util.random.RandomGenerator;
 abstract class SimulatedBrokers {
 
     static final long TICK_NANOS = TimeUnit.MILLISECONDS.toNanos(10);
-
-    private static final int MAX_SETTLING_ROUNDS = 30_000;
 
     final long seed;
     final RandomGenerator random;
@@ -32,6 +32,19 @@ abstract class SimulatedBrokers {
 
     /** Called each time that a broker has started. */
     abstract void onStarted(SimulatedNode node);
+
+    /** Returns the engine that serves a link on the broker to which it connects. */
+    ProtocolEngine accept(SimulatedNode node, TransportConnection transport) {
+        return node.links.protocol().open(transport);
+    }
+
+    long maxMessageBytes() {
+        return 128L << 20;
+    }
+
+    int maxSettlingRounds() {
+        return 30_000;
+    }
 
     <T> T pick(List<T> choices) {
         return choices.get(random.nextInt(choices.size()));
@@ -77,7 +90,7 @@ abstract class SimulatedBrokers {
     void runUntilQuiet(long quietNanos) {
         onActivity();
         for (int round = 0; elapsedNanos - activeNanos < quietNanos; round++) {
-            InvariantViolationError.unless(round < MAX_SETTLING_ROUNDS, "loop: the links never become idle");
+            InvariantViolationError.unless(round < maxSettlingRounds(), "loop: the links never become idle");
             boolean worked = stepAll(0.6) || stepAll(1);
             passTime(worked ? TICK_NANOS / 100 : Math.clamp(elapsedNanos - activeNanos, TICK_NANOS, 25 * TICK_NANOS));
         }

@@ -1,5 +1,7 @@
 package io.sluicemq.simulation.link;
 
+import io.sluicemq.protocol.amqp091.Amqp091MessageFormat;
+import io.sluicemq.protocol.amqp10.message.Amqp10MessageFormat;
 import io.sluicemq.api.link.LinkStatus;
 import io.sluicemq.api.link.OutboundConnector;
 import io.sluicemq.api.message.MessageFormat;
@@ -43,6 +45,7 @@ final class SimulatedNode {
     final List<SimulatedSocket> sockets = new ArrayList<>();
     BrokerEngine engine;
     LinkEngine links;
+    Amqp10Options protocolOptions;
     BridgeWorkload client;
 
     /** Whether the journal's workers are suspended, so that nothing becomes durable. */
@@ -80,17 +83,19 @@ final class SimulatedNode {
         }
         journal = store.journal();
         Supplier<String> nextName = () -> "name-" + names++;
-        List<MessageFormat> formats = List.of(SimulatedMessageFormat.FORMAT);
+        List<MessageFormat> formats = 
+                List.of(SimulatedMessageFormat.FORMAT, Amqp091MessageFormat.INSTANCE, Amqp10MessageFormat.INSTANCE);
         BrokerConfig config = new BrokerConfig(List.of("/"), 4 * profile.memoryBytes(), nextName);
         engine = new BrokerEngine(
                 config.withFormats(formats).withFilters(RemainderSelector::new).withAddressSettings(limits), loops,
                 store, state -> {});
         AnonymousLinkLogin login = new AnonymousLinkLogin("link");
+        protocolOptions = protocolOptions(new TerminusOptions(false, RemainderSelector::new, nextName));
         links = new LinkEngine(new LinkEnvironment(
                 engine,
                 engine.operations(null),
                 login,
-                protocolOptions(new TerminusOptions(false, RemainderSelector::new, nextName)),
+                protocolOptions,
                 loops,
                 (url, tls, loop, handler) -> connect(simulation.nodes.get(url.port()), loop, handler),
                 (peer, offered, loop) -> login,
@@ -105,33 +110,17 @@ final class SimulatedNode {
     }
 
     /** Short timeouts end half-open connections soon, so that the links are up for most of a run. */
-    private static Amqp10Options protocolOptions(TerminusOptions termini) {
+    private Amqp10Options protocolOptions(TerminusOptions termini) {
         Duration timeout = Duration.ofMillis(500);
-        Amqp10Options defaults = new Amqp10Options(
-                "1", "sluicemq", Set.of("/"), 1023, 64 * 1024, 1023, Duration.ofSeconds(60), Duration.ofSeconds(10),
-                Duration.ofSeconds(10), 128L << 20, 256 * 1024, 1000,
-                termini);
-        return new Amqp10Options(
-                defaults.version(),
-                defaults.containerId(),
-                defaults.virtualHosts(),
-                defaults.channelMax(),
-                defaults.frameMax(),
-                defaults.handleMax(),
-                timeout,
-                timeout,
-                timeout,
-                defaults.maxMessageBytes(),
-                defaults.windowBytes(),
-                defaults.windowMessages(),
-                termini);
+        return new Amqp10Options("1", "sluicemq", Set.of("/"), 1023, 64 * 1024, 1023, timeout, timeout, timeout,
+                simulation.maxMessageBytes(), 256 * 1024, 1000, termini);
     }
 
     private void connect(SimulatedNode peer, Loop loop, OutboundConnector.ConnectHandler handler) {
         SimulatedSocket near = new SimulatedSocket(simulation, loop);
         SimulatedSocket far = new SimulatedSocket(simulation, peer.pickLoop());
         near.open(far, handler::onConnected);
-        far.open(near, peer.links.protocol()::open);
+        far.open(near, transport -> simulation.accept(peer, transport));
         sockets.add(near);
         peer.sockets.add(far);
     }

@@ -88,7 +88,7 @@ public final class Amqp091ToPortableConverter {
         if (DeadLetterHeaders.isDeathHeader(name)) {
             return;
         }
-        if (name.equals("CC") && value instanceof List<?>) {
+        if (name.equals("CC") && value instanceof List<?> keys && keys.stream().allMatch(String.class::isInstance)) {
             annotations.put(PortableMessage.CC, FieldValueConverter.toPortable(value));
         } else if (name.startsWith("x-")) {
             annotations.put(name, FieldValueConverter.toPortable(value));
