@@ -116,11 +116,16 @@ final class LocalPeerSender extends Producer implements PeerSender {
 
     private final class Transfer extends Completion {
         private final Delivery delivery;
+        private final int sizeBytes;
+        private final int bodyBytes;
+        private PublishResult route = PublishResult.UNROUTABLE;
         private DeliveryState outcome = Accepted.getInstance();
 
         Transfer(Delivery delivery) {
             super(handler.loop);
             this.delivery = delivery;
+            this.sizeBytes = delivery.message().sizeBytes();
+            this.bodyBytes = delivery.message().bodyBytes();
         }
 
         void onRouted(PublishResult result) {
@@ -128,6 +133,7 @@ final class LocalPeerSender extends Producer implements PeerSender {
                 pending.whenKnown(this::onRouted);
                 return;
             }
+            route = result;
             if (result instanceof PublishRefusal refusal) {
                 outcome = new Rejected().setError(new ErrorCondition(
                         refusal == PublishRefusal.MATCHING_LIMIT ? AmqpError.INVALID_FIELD : AmqpError.NOT_FOUND,
@@ -143,8 +149,12 @@ final class LocalPeerSender extends Producer implements PeerSender {
         protected void complete(@Nullable BrokerError error) {
             if (isOpen()) {
                 sentBytes += delivery.windowBytes();
-                handler.onOutcome(delivery,
-                        error == null ? outcome : new Rejected().setError(Amqp10Error.of(error).toCondition()));
+                if (error != null) {
+                    BrokerError cause =
+                            handler.peer.operations().permanentIfTooLarge(route, sizeBytes, bodyBytes, error);
+                    outcome = new Rejected().setError(Amqp10Error.of(cause).toCondition());
+                }
+                handler.onOutcome(delivery, outcome);
                 requireNonNull(consumer).written(delivery.windowBytes());
             }
         }

@@ -158,7 +158,8 @@ final class MessageIsolator {
                 suspects = suspectsByQueue.computeIfAbsent(queue, _ -> new Suspects());
                 suspects.remaining = Math.max(suspects.remaining, unsettled);
             }
-            checksUserIds |= unsettled > 0 && cause != null && AmqpError.UNAUTHORIZED_ACCESS.equals(cause.getCondition());
+            checksUserIds |=
+                    unsettled > 0 && cause != null && AmqpError.UNAUTHORIZED_ACCESS.equals(cause.getCondition());
             failed = true;
             endTurn();
         }

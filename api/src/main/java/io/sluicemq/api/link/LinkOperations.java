@@ -1,6 +1,8 @@
 package io.sluicemq.api.link;
 
+import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.Callback;
+import io.sluicemq.api.producer.PublishResult;
 import io.sluicemq.base.LoopOwned;
 import java.util.List;
 import java.util.function.Consumer;
@@ -19,6 +21,14 @@ public interface LinkOperations {
 
     /** Returns whether all messages of a topic take one route, as for a fanout exchange or a key of {@code amq.topic}. */
     boolean hasSingleRoute(String topic);
+
+    /**
+     * Returns {@code InvalidArgument} if a message has failed because it exceeds one of its queues even when that is empty,
+     * and otherwise {@code error}. Retrying such a message would block all later ones forever.
+     *
+     * @param route the result of its publish, in any virtual host
+     */
+    BrokerError permanentIfTooLarge(PublishResult route, int sizeBytes, int bodyBytes, BrokerError error);
 
     /**
      * Selects the users whose inbound transfer sequences this session may take over; initially none. Opening a sequence

@@ -35,12 +35,10 @@ import io.sluicemq.broker.routing.TargetQueueSet;
 import io.sluicemq.broker.session.ServerSession;
 import io.sluicemq.broker.settings.AddressFullPolicy;
 import io.sluicemq.broker.settings.AddressLimits;
-import io.sluicemq.broker.settings.options.QueueOptions;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
-import java.util.Objects;
 import java.util.function.Consumer;
 import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
@@ -397,24 +395,10 @@ final class SequenceReceiver implements InboundSequence, SessionLinkOperations.R
             return requireNonNull(route).targets()[0];
         }
 
-        /** Retrying a message that exceeds an empty queue would block all later messages forever. */
         private BrokerError permanentIfTooLarge(BrokerError error) {
-            for (QueueProxy each : Objects.requireNonNullElse(route, RoutingResult.EMPTY).targets()) {
-                Queue target = each.queue();
-                QueueOptions options = target.options();
-                boolean exceedsLength = options.rejectsOverflow()
-                        && options.maxBodyBytes() != QueueOptions.NONE
-                        && message.bodyBytes() > options.maxBodyBytes();
-                if (exceedsLength
-                        || (error instanceof BrokerError.AddressFull
-                                && !target.account().canEverFit(message.sizeBytes(), 0))) {
-                    String reason = "a message of " + message.sizeBytes() + " bytes exceeds the size limit of queue '"
-                            + target.name() + "'";
-                    return new BrokerError.InvalidArgument(
-                            BrokerError.Kind.QUEUE, target.name(), host.name(), "message", reason);
-                }
-            }
-            return error;
+            return route == null
+                    ? error
+                    : links.permanentIfTooLarge(route, message.sizeBytes(), message.bodyBytes(), error);
         }
 
         void requestPromise() {

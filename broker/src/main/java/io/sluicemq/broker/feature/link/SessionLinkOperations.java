@@ -10,16 +10,20 @@ import io.sluicemq.api.link.LinkInterest;
 import io.sluicemq.api.link.LinkOperations;
 import io.sluicemq.api.link.LinkQueueSpec;
 import io.sluicemq.api.link.QueueWatchSpec;
+import io.sluicemq.api.producer.PublishResult;
 import io.sluicemq.api.topology.Ownership;
 import io.sluicemq.api.topology.QueueOperation;
 import io.sluicemq.base.KeyOrder;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.broker.eventloop.CrossLoopCallback;
 import io.sluicemq.broker.eventloop.QueueProxy;
+import io.sluicemq.broker.eventloop.RoutingResult;
 import io.sluicemq.broker.host.HostExtension;
+import io.sluicemq.broker.queue.Queue;
 import io.sluicemq.broker.routing.Exchange;
 import io.sluicemq.broker.routing.ExchangeType;
 import io.sluicemq.broker.session.ServerSession;
+import io.sluicemq.broker.settings.options.QueueOptions;
 import java.util.HashMap;
 import java.util.LinkedHashSet;
 import java.util.List;
@@ -95,6 +99,23 @@ final class SessionLinkOperations implements LinkOperations, HostExtension.Sessi
     @Override
     public String nodeId() {
         return session.host().nodeId();
+    }
+
+    @Override
+    public BrokerError permanentIfTooLarge(PublishResult route, int sizeBytes, int bodyBytes, BrokerError error) {
+        for (QueueProxy each : (route instanceof RoutingResult found ? found : RoutingResult.EMPTY).targets()) {
+            Queue target = each.queue();
+            QueueOptions options = target.options();
+            boolean exceedsLength = options.rejectsOverflow() && options.maxBodyBytes() != QueueOptions.NONE
+                    && bodyBytes > options.maxBodyBytes();
+            if (exceedsLength
+                    || (error instanceof BrokerError.AddressFull && !target.account().canEverFit(sizeBytes, 0))) {
+                return new BrokerError.InvalidArgument(BrokerError.Kind.QUEUE, target.name(),
+                        target.account().virtualHost(), "message",
+                        "a message of " + sizeBytes + " bytes exceeds the size limit of queue '" + target.name() + "'");
+            }
+        }
+        return error;
     }
 
     @Override

@@ -158,6 +158,25 @@ class LinkParametersTest extends LinkedBrokers {
         node.awaitReady(sender.queue(), 6);
     }
 
+    @Test
+    void shouldDeadLetterAMessageThatCanNeverFitTheLocalDestination() throws Exception {
+        Node node = start("a", HTTP).declare("dead");
+        node.channel.queueDeclare("from", true, false, false,
+                Map.of("x-dead-letter-exchange", "", "x-dead-letter-routing-key", "dead"));
+        node.channel.queueDeclare("to", true, false, false,
+                Map.of("x-max-length-bytes", 1000, "x-overflow", "reject-publish"));
+        call(node, "PUT", "parameters/shovel/%2F/s",
+                "{'value': {%s, %s}}".formatted(end("src", "amqp://", true, "from"),
+                        end("dest", "amqp://", true, "to")),
+                201);
+
+        node.channel.basicPublish("", "from", null, new byte[1001]);
+        node.publish("from", 0, 3);
+
+        node.awaitReady("dead", 1);
+        node.awaitReady("to", 3);
+    }
+
     private static String end(String end, String uri, boolean queue, String name) {
         return ("'@-uri': '%s', " + (queue ? "'@-queue'" : "'@-exchange': 'amq.direct', '@-exchange-key'") + ": '%s'")
                 .replace("@", end).formatted(uri, name);

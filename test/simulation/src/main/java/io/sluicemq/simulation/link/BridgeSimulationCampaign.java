@@ -41,7 +41,8 @@ public final class BridgeSimulationCampaign implements Callable<Integer> {
                 e.printStackTrace(System.out);
             }
             if (done % 100 == 0 || done == seeds) {
-                System.out.println(done + " seeds from " + first + ", " + failures + " failed; " + totals + "; with refusals: " + peerTotals);
+                System.out.println(done + " seeds from " + first + ", " + failures + " failed; " + totals
+                        + "; with refusals: " + peerTotals);
             }
         }
         return failures == 0 ? 0 : 1;

@@ -20,7 +20,6 @@ import io.sluicemq.protocol.amqp091.codec.WireVersion;
 import io.sluicemq.protocol.amqp10.Amqp10Protocol;
 import io.sluicemq.simulation.InvariantViolationError;
 import io.sluicemq.simulation.SimulationProfile;
-import io.sluicemq.simulation.link.GeneratedMessage.Kind;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Arrays;

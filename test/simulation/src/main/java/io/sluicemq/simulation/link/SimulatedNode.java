@@ -1,7 +1,5 @@
 package io.sluicemq.simulation.link;
 
-import io.sluicemq.protocol.amqp091.Amqp091MessageFormat;
-import io.sluicemq.protocol.amqp10.message.Amqp10MessageFormat;
 import io.sluicemq.api.link.LinkStatus;
 import io.sluicemq.api.link.OutboundConnector;
 import io.sluicemq.api.message.MessageFormat;
@@ -15,7 +13,9 @@ import io.sluicemq.broker.observe.metrics.BrokerCounters;
 import io.sluicemq.broker.queue.Queue;
 import io.sluicemq.broker.settings.AddressSettings;
 import io.sluicemq.broker.settings.config.BrokerConfig;
+import io.sluicemq.protocol.amqp091.Amqp091MessageFormat;
 import io.sluicemq.protocol.amqp10.Amqp10Options;
+import io.sluicemq.protocol.amqp10.message.Amqp10MessageFormat;
 import io.sluicemq.protocol.amqp10.terminus.TerminusOptions;
 import io.sluicemq.simulation.InvariantViolationError;
 import io.sluicemq.simulation.SimulatedMessageFormat;
@@ -83,7 +83,7 @@ final class SimulatedNode {
         }
         journal = store.journal();
         Supplier<String> nextName = () -> "name-" + names++;
-        List<MessageFormat> formats = 
+        List<MessageFormat> formats =
                 List.of(SimulatedMessageFormat.FORMAT, Amqp091MessageFormat.INSTANCE, Amqp10MessageFormat.INSTANCE);
         BrokerConfig config = new BrokerConfig(List.of("/"), 4 * profile.memoryBytes(), nextName);
         engine = new BrokerEngine(

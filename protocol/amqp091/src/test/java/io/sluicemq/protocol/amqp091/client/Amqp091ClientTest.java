@@ -194,7 +194,8 @@ class Amqp091ClientTest implements Amqp091Client.Listener, SaslClientExchange {
                 out -> body(out, 1, 1),
                 out -> body(deliver(out, 1, 1, NO_PROPERTIES), 1, 2),
                 out -> deliver(deliver(out, 1, 1, NO_PROPERTIES), 1, 1, NO_PROPERTIES),
-                out -> Stream.iterate(1, i -> i <= 70, i -> i + 1).forEach(i -> deliver(out, i, 1 << 17, NO_PROPERTIES)),
+                out -> Stream.iterate(1, i -> i <= 70, i -> i + 1)
+                        .forEach(i -> deliver(out, i, 1 << 17, NO_PROPERTIES)),
                 out -> Stream.iterate(0, i -> i < 9000, i -> i + 1).forEach(_ -> deliver(out, 1, 0, NO_PROPERTIES)));
     }
 
