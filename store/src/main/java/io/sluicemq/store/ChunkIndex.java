@@ -40,6 +40,7 @@ public final class ChunkIndex {
     private final Journal journal;
     private final Map<Long, ChunkSequence> sequences = new ConcurrentHashMap<>();
     private final Map<Long, Reference> references = new ConcurrentHashMap<>();
+    private final AtomicLong appendedBytes = new AtomicLong();
     private volatile Listener listener = (_, _, _, _) -> {};
 
     ChunkIndex(Journal journal) {
@@ -89,7 +90,13 @@ public final class ChunkIndex {
         client.commit(type);
         journal.retain(position, ChunkSequence.PREFIX_BYTES + bytes, 1);
         target.add(position, bytes);
+        appendedBytes.addAndGet(bytes);
         return target;
+    }
+
+    /** Returns the bytes of all chunks that have been appended since the journal was opened. */
+    public long appendedBytes() {
+        return appendedBytes.get();
     }
 
     ChunkSequence create(long id, ChunkSequence.Entries entries) {

@@ -580,6 +580,7 @@ public final class Journal {
      * @return false if the record must be read from its segment or is not of this type; {@code target} is then undefined
      */
     public boolean tryCopyBuffered(long position, int type, int offset, ByteBuffer target) {
+        writer.onCopy();
         AppendBuffer buffer = bufferAt(position);
         return buffer != null && buffer.tryCopy((int) (position - buffer.base), type, offset, target);
     }

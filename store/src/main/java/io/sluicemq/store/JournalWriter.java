@@ -10,6 +10,7 @@ import java.lang.foreign.MemorySegment;
 import java.lang.invoke.VarHandle;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
+import java.util.Objects;
 import java.util.concurrent.atomic.AtomicLong;
 import org.jspecify.annotations.Nullable;
 
@@ -35,6 +36,7 @@ final class JournalWriter implements JournalWorkerScheduler.Step {
     private final JournalWorkerScheduler workers;
     private final JournalTail tail;
     private final long batchBytes;
+    private final int maxKeptBuffers;
     /** Null on a local disk, which is written directly. */
     private final @Nullable WritePipeline pipeline;
 
@@ -44,6 +46,11 @@ final class JournalWriter implements JournalWorkerScheduler.Step {
     private final ByteBuffer endMarker = ByteBuffer.allocateDirect(Long.BYTES).order(ByteOrder.LITTLE_ENDIAN);
 
     private volatile AppendBuffer buffer;
+    /** The buffers from this one up to {@link #buffer} are written, and are kept for {@link #onCopy}. */
+    private volatile AppendBuffer oldestKept;
+
+    private volatile long keepUntil;
+    private int keptBuffers;
     private volatile long written;
     private volatile long synced;
     private final AtomicLong syncRequested = new AtomicLong();
@@ -69,6 +76,8 @@ final class JournalWriter implements JournalWorkerScheduler.Step {
         this.workers = workers;
         this.tail = tail;
         this.batchBytes = (long) options.bufferBytes() * Math.max(1, options.buffers() / 4);
+        this.maxKeptBuffers = options.buffers() / 4;
+        this.oldestKept = tail.current();
         this.written = recoveredEnd;
         this.synced = recoveredEnd;
         this.idleSinceNanos = workers.nanoTime();
@@ -90,9 +99,17 @@ final class JournalWriter implements JournalWorkerScheduler.Step {
         return synced;
     }
 
-    /** The oldest buffer that may hold unwritten records. */
+    /** The oldest buffer that has not been recycled. */
     AppendBuffer oldest() {
-        return buffer;
+        return oldestKept;
+    }
+
+    /**
+     * Notes that a loop copies records from the buffers. The next ones are then recycled late, because a consumer that is
+     * slightly behind would otherwise have to read them back from the file. Thread-safe.
+     */
+    void onCopy() {
+        keepUntil = written + 2 * batchBytes;
     }
 
     /** Forces a sync up to {@code position} in any sync mode. Thread-safe; the caller must wake the writer. */
@@ -223,9 +240,13 @@ final class JournalWriter implements JournalWorkerScheduler.Step {
                 journal.onSynced(synced);
                 journal.publishDurable(next.base);
             }
-            AppendBuffer done = buffer;
             switchTo(next);
-            recycle(done);
+            keptBuffers++;
+            for (int limit = written < keepUntil ? maxKeptBuffers : 0; keptBuffers > limit; keptBuffers--) {
+                AppendBuffer done = oldestKept;
+                oldestKept = Objects.requireNonNull(done.next);
+                recycle(done);
+            }
         }
     }
 

@@ -54,6 +54,31 @@ class JournalTest {
     }
 
     @Test
+    void shouldKeepAWrittenBufferOnlyWhileRecordsAreCopiedFromTheBuffers() throws IOException {
+        SimulatedJournal journal = SimulatedJournal.started(disk);
+        String filler = "x".repeat(1500); // one for each buffer
+        ByteBuffer copy = ByteBuffer.allocate(4);
+        long first = journal.appendWithRetry(1, "aaaa" + filler);
+        long second = journal.appendWithRetry(1, "bbbb" + filler);
+        journal.run();
+        assertThat(journal.journal.tryCopyBuffered(first, 1, 0, copy)).isFalse();
+
+        journal.appendWithRetry(1, filler);
+        journal.run();
+        assertThat(journal.journal.tryCopyBuffered(second, 1, 0, copy)).isTrue();
+        assertThat(SimulatedJournal.text(copy)).isEqualTo("bbbb");
+
+        long previous = 0;
+        for (int i = 0; i < 5; i++) {
+            previous = journal.appendWithRetry(1, filler);
+            journal.run();
+        }
+        journal.appendWithRetry(1, filler);
+        journal.run();
+        assertThat(journal.journal.tryCopyBuffered(previous, 1, 0, copy.clear())).isFalse();
+    }
+
+    @Test
     void shouldSignalDurabilityOncePerSync() throws IOException {
         SimulatedJournal journal = SimulatedJournal.started(disk);
         long syncs = disk.syncs();

@@ -18,10 +18,17 @@ final class OutputBuffer {
     /** Leaves space for one more frame after a full chunk, to avoid resizing. */
     private static final int MAX_OUT_BYTES = CHUNK_BYTES + 16 * 1024;
 
+    /** Leaves space for a part of a large body, which is about as long as a chunk, after an almost full chunk. */
+    private static final int LARGE_OUT_BYTES = 2 * CHUNK_BYTES + 4096;
+
+    /** After a buffer has outgrown {@link #MAX_OUT_BYTES}, this many may be large. */
+    private static final int LARGE_BUFFERS = 16;
+
     private static final int MIN_OUT_BYTES = 512;
 
     private @Nullable ByteBuf buffer;
     private int expectedBytes = MIN_OUT_BYTES;
+    private int largeBuffers;
 
     /** The bytes that have been taken since {@link #startIteration}. */
     private long iterationBytes;
@@ -64,7 +71,8 @@ final class OutputBuffer {
         buffer = null;
         int length = taken.readableBytes();
         int enough = Math.clamp(Integer.highestOneBit(length + length / 4) * 2L, MIN_OUT_BYTES, MAX_OUT_BYTES);
-        expectedBytes = Math.max(enough, expectedBytes / 2);
+        largeBuffers = length > MAX_OUT_BYTES ? LARGE_BUFFERS : Math.max(0, largeBuffers - 1);
+        expectedBytes = largeBuffers > 0 ? LARGE_OUT_BYTES : Math.max(enough, expectedBytes / 2);
         iterationBytes += length;
         if (length == 0) {
             taken.release();

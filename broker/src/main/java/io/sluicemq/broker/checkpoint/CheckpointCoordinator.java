@@ -61,6 +61,9 @@ public final class CheckpointCoordinator {
     /** Several per segment, because deleting a segment needs two checkpoints after its end. */
     private static final int CHECKPOINTS_PER_SEGMENT = 8;
 
+    /** Recovery replays chunks much faster than messages, so their bytes count for this many times less. */
+    private static final int CHUNK_DISCOUNT = 8;
+
     private static final int MIN_INTERVAL_BYTES = 1 << 20;
     /** The journal is idle if it grows by less than {@code IDLE_BYTES} in this time. */
     private static final long IDLE_NANOS = TimeUnit.SECONDS.toNanos(2);
@@ -91,6 +94,7 @@ public final class CheckpointCoordinator {
     private final long minInterval;
     private long interval;
     private long last;
+    private long chunkBytesAtLast;
     private long nextReclaimNanos;
     private final OneShotTimer reclaimTimer;
     private boolean reclaimsPromptly;
@@ -152,15 +156,23 @@ public final class CheckpointCoordinator {
         if (current != null || journal.state().isFinal()) {
             return;
         }
-        if (journal.end() - last >= interval) {
+        long grown = journal.end() - last;
+        if (grown >= interval && !isMostlyChunks(grown)) {
             begin();
         } else {
-            scheduleAt(last + interval);
+            scheduleAt(grown < interval ? last + interval : journal.end() + minInterval);
             if (!idleCheckScheduled) {
                 idleCheckScheduled = true;
                 scheduleIdleCheck(journal.end());
             }
         }
+    }
+
+    /** Returns whether a checkpoint would neither shorten a recovery noticeably nor free a segment. */
+    private boolean isMostlyChunks(long grownBytes) {
+        long chunkBytes = journal.chunks().appendedBytes() - chunkBytesAtLast;
+        return grownBytes - chunkBytes + chunkBytes / CHUNK_DISCOUNT < interval
+                && grownBytes < journal.options().segmentBytes() && journal.bytesAwaitingCheckpoint() == 0;
     }
 
     /** A large checkpoint is deferred while the journal grows, but written once the journal is idle. */
@@ -230,6 +242,7 @@ public final class CheckpointCoordinator {
 
     private void begin() {
         written = 0;
+        chunkBytesAtLast = journal.chunks().appendedBytes();
         watchIndexChanges();
         ConcurrentCounter entries = new ConcurrentCounter();
         entries.add(Math.max(MIN_CHANGED_ENTRIES,

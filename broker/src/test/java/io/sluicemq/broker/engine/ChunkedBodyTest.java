@@ -349,6 +349,20 @@ class ChunkedBodyTest {
     }
 
     @Test
+    void shouldCountChunksForLessTowardsACheckpoint() {
+        start(new Setup(2, SETUP.options().withSegmentBytes(8 << 20)));
+        for (int i = 0; i < 6; i++) {
+            publish(to("q", true)).result();
+        }
+        assertThat(broker.disk.list()).noneMatch(file -> file.name().startsWith("checkpoint-"));
+
+        for (int i = 0; i < 18; i++) {
+            publish(to("q", true)).result();
+        }
+        assertThat(broker.disk.list()).anyMatch(file -> file.name().startsWith("checkpoint-"));
+    }
+
+    @Test
     void shouldReadFromAnyOffset() {
         start(SETUP);
         publish(to("q", false)).result();
