@@ -208,6 +208,10 @@ final class Amqp091Channel implements ProtocolChannel, CommandQueue.Handler<Queu
         }
     }
 
+    boolean receivesChunkedBody() {
+        return phase == Phase.OPEN && !commands.mustWait() && publishHandler.receivesChunkedBody();
+    }
+
     void onSettle(int method, long deliveryTag, boolean multiple, Outcome outcome) {
         if (phase != Phase.OPEN) {
             return;

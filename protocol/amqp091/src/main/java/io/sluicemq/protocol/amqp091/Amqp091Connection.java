@@ -119,7 +119,7 @@ final class Amqp091Connection extends ProtocolConnection implements FrameHandler
         }
         while (!handshake.awaitsHeader() && canRead() && in.isReadable()) {
             try {
-                if (decoder.decode(in, this) > 0 && inbound().isMemoryShort()) {
+                if (decoder.decode(in, this) > 0 && (continuesChunkedBody(in) || inbound().isMemoryShort())) {
                     FrameDecoder.splitBodyFrame(in, this);
                 }
                 break;
@@ -128,6 +128,13 @@ final class Amqp091Connection extends ProtocolConnection implements FrameHandler
             }
         }
         return decoder.takeMethodCount();
+    }
+
+    /** Such a frame goes to the journal as it arrives, because collecting it first would copy it several times. */
+    private boolean continuesChunkedBody(ByteBuf in) {
+        int number = FrameDecoder.channelOfLongBodyFrame(in);
+        return number > 0 && number < channels.length && running() && channels[number] instanceof Amqp091Channel channel
+                && channel.receivesChunkedBody();
     }
 
     @Override

@@ -42,7 +42,7 @@ final class ChannelPublishHandler implements BodyAssembler.Listener {
     private final Amqp091Connection connection;
     private ExpectedFrame expecting = ExpectedFrame.METHOD;
     private ShortString exchange = ShortString.EMPTY;
-    private ShortString routingKey = ShortString.EMPTY;
+    private String routingKey = "";
     private boolean mandatory;
     private @Nullable PublishMetadata metadata;
     private final BodyAssembler body;
@@ -85,7 +85,7 @@ final class ChannelPublishHandler implements BodyAssembler.Listener {
             return;
         }
         exchange = toExchange;
-        routingKey = key;
+        routingKey = toExchange.value().isEmpty() ? QpidAddressConverter.toQueueName(key.value()) : key.value();
         mandatory = isMandatory;
         expecting = ExpectedFrame.HEADER;
     }
@@ -104,7 +104,7 @@ final class ChannelPublishHandler implements BodyAssembler.Listener {
             return;
         }
         if (bodySize > BodyStore.THRESHOLD_BYTES && connection.session().producers()
-                .checkPublishAccess(exchange.value(), effectiveKey()) instanceof BrokerError refusal) {
+                .checkPublishAccess(exchange.value(), routingKey) instanceof BrokerError refusal) {
             fail(ReplyCode.ACCESS_REFUSED, ClientError.of(refusal).description()); // before the body takes space in the journal
             return;
         }
@@ -122,12 +122,8 @@ final class ChannelPublishHandler implements BodyAssembler.Listener {
         if (bodySize == 0) {
             body.finish();
         } else {
-            inbound.report().onBodyAnnounced(exchange.value(), effectiveKey(), properties.persistent(), bodySize);
+            inbound.report().onBodyAnnounced(exchange.value(), routingKey, properties.persistent(), bodySize);
         }
-    }
-
-    private String effectiveKey() {
-        return exchange.value().isEmpty() ? QpidAddressConverter.toQueueName(routingKey.value()) : routingKey.value();
     }
 
     private void tooLarge(long bodySize, long max) {
@@ -152,6 +148,11 @@ final class ChannelPublishHandler implements BodyAssembler.Listener {
         } else if (body.append(in, index, length) && body.remainingBytes() == 0) {
             body.finish();
         }
+    }
+
+    boolean receivesChunkedBody() {
+        return expecting == ExpectedFrame.BODY
+                && body.receivedBytes() + body.remainingBytes() > BodyStore.THRESHOLD_BYTES;
     }
 
     private void unexpected(String text) {
@@ -191,7 +192,7 @@ final class ChannelPublishHandler implements BodyAssembler.Listener {
         Message message = new Message(
                 Amqp091MessageFormat.INSTANCE,
                 exchange.value(),
-                effectiveKey(),
+                routingKey,
                 metadata.ccKeys(),
                 header,
                 complete,

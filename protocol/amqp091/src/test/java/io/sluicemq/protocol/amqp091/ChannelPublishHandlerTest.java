@@ -110,6 +110,21 @@ class ChannelPublishHandlerTest {
     }
 
     @Test
+    void shouldStoreTheFramesOfALargeBodyAsTheyArrive() {
+        byte[] body = new byte[300_000];
+        new java.util.Random(1).nextBytes(body);
+        byte[] frames = RawFrames.message(1, "", "q", body, 100_000);
+        for (int from = 0; from < frames.length; from += 30_011) {
+            peer.send(Arrays.copyOfRange(frames, from, Math.min(frames.length, from + 30_011)));
+            assertThat(peer.wire.unconsumedBytes()).isLessThanOrEqualTo(4096);
+        }
+        CompletableFuture<Message> loaded = new CompletableFuture<>();
+        loop.run(() -> broker.bodies().load(published(), body.length, Callback.of(loaded::complete, _ -> {})));
+        loop.runAll();
+        assertThat(loaded.resultNow().body()).isEqualTo(body);
+    }
+
+    @Test
     void shouldAcceptEmptyBodyFrames() {
         peer.send(
                 RawFrames.publish(1, "", "q", false, false),

@@ -18,6 +18,9 @@ public final class FrameDecoder {
     private static final int BULK_COPY_BYTES = 512;
     private static final int MIN_PART_BYTES = 1024;
 
+    /** The transport joins a shorter remainder to the next read without moving that. */
+    private static final int LONG_PART_BYTES = 4096;
+
     private static final int METHOD_ID_LENGTH = 4;
     /** The maximum basic.publish payload size. Other methods that fit use the scratch buffer too. */
     private static final int SCRATCH_BYTES = METHOD_ID_LENGTH + 2 + 2 * (1 + ShortString.MAX_BYTES) + 1;
@@ -86,9 +89,13 @@ public final class FrameDecoder {
             if (readable < FrameFormat.PREFIX) {
                 return FrameFormat.OVERHEAD - readable;
             }
-            int type = in.getUnsignedByte(start);
-            int channel = in.getUnsignedShort(start + 1);
-            int size = in.getInt(start + 3);
+            // One read for all three fields, because the buffer checks each access.
+            long prefix = readable > FrameFormat.PREFIX
+                    ? in.getLong(start) >>> Byte.SIZE
+                    : (long) in.getUnsignedMedium(start) << Integer.SIZE | in.getUnsignedInt(start + 3);
+            int type = (int) (prefix >>> 48);
+            int channel = (char) (prefix >>> Integer.SIZE);
+            int size = (int) prefix;
             checkPrefix(type, size);
             if (readable - FrameFormat.OVERHEAD < size) {
                 return size + FrameFormat.OVERHEAD - readable;
@@ -110,6 +117,13 @@ public final class FrameDecoder {
             }
         }
         return 0;
+    }
+
+    /** Returns the channel of an incomplete body frame of which more than 4 KiB have arrived, or 0 if there is none. */
+    public static int channelOfLongBodyFrame(ByteBuf in) {
+        return in.readableBytes() > LONG_PART_BYTES && in.getByte(in.readerIndex()) == FrameFormat.BODY
+                ? in.getUnsignedShort(in.readerIndex() + 1)
+                : 0;
     }
 
     /**
@@ -292,11 +306,12 @@ public final class FrameDecoder {
         if (size < FrameFormat.CONTENT_HEADER_FIXED) {
             throw badHeader(ReplyCode.SYNTAX_ERROR, "content header is truncated");
         }
-        int contentClass = in.getUnsignedShort(index);
+        int classAndWeight = in.getInt(index);
+        int contentClass = classAndWeight >>> Short.SIZE;
         if (contentClass != MethodId.classOf(MethodId.BASIC_PUBLISH)) {
             throw badHeader(ReplyCode.UNEXPECTED_FRAME, "content header has class " + contentClass + ", expected 60");
         }
-        if (in.getShort(index + 2) != 0) {
+        if ((short) classAndWeight != 0) {
             throw badHeader(ReplyCode.UNEXPECTED_FRAME, "content header weight must be 0");
         }
         long bodySize = in.getLong(index + 4);

@@ -200,8 +200,7 @@ public final class FrameEncoder {
         byte[] key = routingKey.wire();
         int size = METHOD_ID_LENGTH + tag.length + Long.BYTES + 1 + exchangeName.length + key.length;
         out.ensureWritable(size + FrameFormat.OVERHEAD);
-        prefix(out, FrameFormat.METHOD, channel, size);
-        out.writeInt(MethodId.BASIC_DELIVER);
+        prefix(out, FrameFormat.METHOD, channel, size, MethodId.BASIC_DELIVER);
         out.writeBytes(tag);
         out.writeLong(deliveryTag);
         out.writeByte(redelivered ? 1 : 0);
@@ -238,8 +237,8 @@ public final class FrameEncoder {
 
     /** @param properties see {@link BasicProperties#bytes} */
     public static void contentHeader(ByteBuf out, int channel, long bodySize, byte[] properties) {
-        prefix(out, FrameFormat.HEADER, channel, FrameFormat.CONTENT_HEADER_FIXED + properties.length);
-        out.writeInt(BASIC << 16).writeLong(bodySize).writeBytes(properties).writeByte(FrameFormat.END);
+        prefix(out, FrameFormat.HEADER, channel, FrameFormat.CONTENT_HEADER_FIXED + properties.length, BASIC << 16);
+        out.writeLong(bodySize).writeBytes(properties).writeByte(FrameFormat.END);
     }
 
     /** Writes a body frame prefix. The caller writes the payload and {@link FrameFormat#END}. */
@@ -250,7 +249,13 @@ public final class FrameEncoder {
     // ---- primitives
 
     private static void prefix(ByteBuf out, int type, int channel, int size) {
-        out.writeByte(type).writeShort(channel).writeInt(size);
+        out.writeMedium(type << Short.SIZE | channel).writeInt(size);
+    }
+
+    /** Also writes the first four bytes of the payload. It uses few writes, because the buffer checks each. */
+    private static void prefix(ByteBuf out, int type, int channel, int size, int first) {
+        out.writeMedium(type << Short.SIZE | channel)
+                .writeLong((long) size << Integer.SIZE | Integer.toUnsignedLong(first));
     }
 
     /** Begins a method frame whose size is not known yet. */
