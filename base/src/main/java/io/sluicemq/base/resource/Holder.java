@@ -1,9 +1,10 @@
 package io.sluicemq.base.resource;
 
-import io.sluicemq.base.KeyOrder;
 import java.net.InetAddress;
+import java.util.Comparator;
 import java.util.HexFormat;
 import java.util.Locale;
+import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -13,7 +14,7 @@ import org.jspecify.annotations.Nullable;
  * <p>A client can create any number of applications, addresses and connections, so they belong below a user or a
  * source address.
  */
-public record Holder(@Nullable Holder parent, Kind kind, String name) implements Comparable<Holder> {
+public final class Holder implements Comparable<Holder> {
 
     public enum Kind {
         VIRTUAL_HOST, SOURCE_ADDRESS, USER, APPLICATION, ADDRESS, CONNECTION;
@@ -22,6 +23,35 @@ public record Holder(@Nullable Holder parent, Kind kind, String name) implements
         public String label() {
             return name().toLowerCase(Locale.ROOT).replace('_', ' ');
         }
+    }
+
+    private static final Comparator<Holder> ORDER = Comparator.comparing(Holder::name).thenComparing(Holder::kind)
+            .thenComparing(Holder::parent, Comparator.nullsFirst(Comparator.naturalOrder()));
+
+    private final @Nullable Holder parent;
+    private final Kind kind;
+    private final String name;
+
+    /** Cached, because each call of a ledger looks up the holder and all its parents. */
+    private final int hash;
+
+    public Holder(@Nullable Holder parent, Kind kind, String name) {
+        this.parent = parent;
+        this.kind = kind;
+        this.name = name;
+        this.hash = 31 * (31 * Objects.hashCode(parent) + kind.ordinal()) + name.hashCode();
+    }
+
+    public @Nullable Holder parent() {
+        return parent;
+    }
+
+    public Kind kind() {
+        return kind;
+    }
+
+    public String name() {
+        return name;
     }
 
     public static Holder virtualHost(String name) {
@@ -85,6 +115,17 @@ public record Holder(@Nullable Holder parent, Kind kind, String name) implements
         return parent == null ? null : parent.nameOf(wanted);
     }
 
+    @Override
+    public boolean equals(@Nullable Object other) {
+        return this == other || other instanceof Holder holder && hash == holder.hash && kind == holder.kind
+                && name.equals(holder.name) && Objects.equals(parent, holder.parent);
+    }
+
+    @Override
+    public int hashCode() {
+        return hash;
+    }
+
     /** Returns a noun phrase, such as {@code address 'orders' of user 'ann' in virtual host '/'}. */
     @Override
     public String toString() {
@@ -104,6 +145,6 @@ public record Holder(@Nullable Holder parent, Kind kind, String name) implements
 
     @Override
     public int compareTo(Holder other) {
-        return KeyOrder.compareComponents(this, other);
+        return ORDER.compare(this, other);
     }
 }

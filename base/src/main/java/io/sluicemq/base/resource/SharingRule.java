@@ -29,9 +29,6 @@ public final class SharingRule {
     private static final int SMALL_HOLDER_DIVISOR = 32;
     private static final int SMALL_APPLICATION_DIVISOR = 8;
 
-    /** How much a holder can grow until its limit and until its ceiling. Negative if it exceeds them. */
-    private record Headroom(long toLimit, long toCeiling) {}
-
     private SharingRule() {}
 
     /**
@@ -42,29 +39,38 @@ public final class SharingRule {
      * @param usage returns the usage of the holder and of each of its parents
      */
     public static long headroom(Holder holder, long free, ToLongFunction<Holder> usage) {
-        return headroomOf(holder, free, usage).toLimit;
+        // How much the level above can grow until its limit and until its ceiling. Negative if it exceeds them.
+        long toLimit = free;
+        long toCeiling = free;
+        for (Holder level = null; level != holder;) {
+            level = childOf(level, holder);
+            long used = usage.applyAsLong(level);
+            boolean application = level.kind() == Holder.Kind.APPLICATION;
+            int divisor = switch (level.kind()) {
+                case USER, SOURCE_ADDRESS -> USER_RESERVE_DIVISOR;
+                case VIRTUAL_HOST, APPLICATION, ADDRESS, CONNECTION -> RESERVE_DIVISOR;
+            };
+            long ceiling = withoutReserve(used + toCeiling, level.parent() == null ? CEILING_RESERVE_DIVISOR : divisor);
+            long small = application
+                    ? Math.min(Math.ceilDiv(used + free, SMALL_APPLICATION_DIVISOR),
+                            withoutReserve(used + toLimit + (toCeiling - toLimit) / 2, divisor))
+                    : Math.min(Math.ceilDiv(used + free, SMALL_HOLDER_DIVISOR), ceiling);
+            long limit =
+                    Math.max(small,
+                            withoutReserve(used + toLimit, application ? APPLICATION_RESERVE_DIVISOR : divisor));
+            toLimit = limit - used;
+            toCeiling = ceiling - used;
+        }
+        return toLimit;
     }
 
-    private static Headroom headroomOf(@Nullable Holder holder, long free, ToLongFunction<Holder> usage) {
-        if (holder == null) {
-            return new Headroom(free, free);
+    /** Returns the holder or the one of its parents that is directly below {@code parent}, or at the top if that is null. */
+    private static Holder childOf(@Nullable Holder parent, Holder holder) {
+        Holder child = holder;
+        while (child.parent() instanceof Holder above && above != parent) {
+            child = above;
         }
-        Headroom parent = headroomOf(holder.parent(), free, usage);
-        long used = usage.applyAsLong(holder);
-        boolean application = holder.kind() == Holder.Kind.APPLICATION;
-        int divisor = switch (holder.kind()) {
-            case USER, SOURCE_ADDRESS -> USER_RESERVE_DIVISOR;
-            case VIRTUAL_HOST, APPLICATION, ADDRESS, CONNECTION -> RESERVE_DIVISOR;
-        };
-        long ceiling = withoutReserve(used + parent.toCeiling,
-                holder.parent() == null ? CEILING_RESERVE_DIVISOR : divisor);
-        long small = application
-                ? Math.min(Math.ceilDiv(used + free, SMALL_APPLICATION_DIVISOR),
-                        withoutReserve(used + parent.toLimit + (parent.toCeiling - parent.toLimit) / 2, divisor))
-                : Math.min(Math.ceilDiv(used + free, SMALL_HOLDER_DIVISOR), ceiling);
-        long limit = Math.max(small,
-                withoutReserve(used + parent.toLimit, application ? APPLICATION_RESERVE_DIVISOR : divisor));
-        return new Headroom(limit - used, ceiling - used);
+        return child;
     }
 
     /** The reserve is rounded up, so the last unit goes to a holder that has none. */

@@ -8,6 +8,7 @@ import io.sluicemq.api.producer.PublishRefusal;
 import io.sluicemq.api.producer.PublishResult;
 import io.sluicemq.api.topology.PublishDestination;
 import io.sluicemq.api.topology.ServiceNames;
+import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.base.StripedCounter;
 import io.sluicemq.broker.eventloop.QueueProxy;
@@ -44,22 +45,47 @@ final class RouteCache {
         Object stamp;
         @Nullable
         RoutingRules rules;
-        @Nullable
-        StripedCounter published;
+        StripedCounter.@Nullable Stripe published;
         /** Soft, because a stale route refers to deleted queues, which no budget covers. */
         SoftReference<RoutingResult> route = NO_ROUTE;
         /** The permissions that allowed this route, or null if unchecked. */
         @Nullable
         VirtualHostPermissions allowedBy;
+
+        boolean matches(RoutingRules current, Message message) {
+            return rules == current && routingKey.equals(message.routingKey()) && exchange.equals(message.exchange())
+                    && scope == message.scope();
+        }
     }
 
+    private final Loop loop;
     private final MessageRouter<QueueProxy> router;
     private final SessionBudget budget;
     private Entry @Nullable [] slots;
 
-    RouteCache(MessageRouter<QueueProxy> router, SessionBudget budget) {
+    RouteCache(Loop loop, MessageRouter<QueueProxy> router, SessionBudget budget) {
+        this.loop = loop;
         this.budget = budget;
         this.router = router;
+    }
+
+    /**
+     * Returns and counts the route of an ordinary message: one that is cached and authorized, and has queues but neither
+     * selectors nor a delay. Otherwise it returns null, and the caller uses {@link #find}.
+     */
+    @Nullable
+    RoutingResult findOrdinary(
+            RoutingTable<QueueProxy> table, RoutingRules rules, Message message, Authorizer authorizer) {
+        if (message.extraKeys().isEmpty() && message.hiddenKeys().isEmpty()
+                && PublishDestination.isCacheable(message.routingKey())
+                && entry(message.exchange(), message.routingKey()) instanceof Entry entry
+                && entry.matches(rules, message) && entry.allowedBy == authorizer.permissions()
+                && entry.version == table.version() && entry.route.get() instanceof RoutingResult route
+                && !route.isUnroutable() && !route.isSelective() && !route.isDelayed()) {
+            Objects.requireNonNull(entry.published).increment();
+            return route;
+        }
+        return null;
     }
 
     /**
@@ -78,10 +104,7 @@ final class RouteCache {
         Entry entry = plain && PublishDestination.isCacheable(message.routingKey())
                 ? entry(message.exchange(), message.routingKey())
                 : null;
-        Entry cached = entry != null
-                && entry.rules == rules
-                && entry.routingKey.equals(message.routingKey())
-                && entry.exchange.equals(message.exchange()) && entry.scope == message.scope() ? entry : null;
+        Entry cached = entry != null && entry.matches(rules, message) ? entry : null;
         if (cached == null && ServiceNames.acceptsRequests(message.address())) {
             return PublishResult.REQUEST; // never cached, so that other messages do not pay for the test
         }
@@ -111,7 +134,7 @@ final class RouteCache {
             return PublishRefusal.INTERNAL_EXCHANGE;
         }
         if (authorizer != null) {
-            exchange.published().increment();
+            exchange.published().stripeOf(loop).increment();
         }
         Object stamp = plain ? table.routeStamp(exchange) : null;
         if (stamp != null && message.scope() != AddressScope.NONE) {
@@ -146,7 +169,7 @@ final class RouteCache {
             entry.version = cacheable ? table.version() : null;
             entry.stamp = cacheable && !router.isDiverted() ? stamp : null;
             entry.rules = rules;
-            entry.published = exchange.published();
+            entry.published = exchange.published().stripeOf(loop);
             entry.route = cacheable ? new SoftReference<>(route) : NO_ROUTE;
             entry.allowedBy = allowedBy;
         }

@@ -111,7 +111,7 @@ public final class SessionProducers
         this.observer = host.observer(storage.loop());
         this.budget = budget;
         this.authorizer = authorizer;
-        this.routeCache = new RouteCache(registry.router(), budget);
+        this.routeCache = new RouteCache(storage.loop(), registry.router(), budget);
         this.matching = tasks.matching();
         this.listener = spec.listener();
         this.permit = new ConnectionPermit(storage.loop(), this, listener, registry.parkingLines());
@@ -426,6 +426,13 @@ public final class SessionProducers
 
     @Override
     public PublishResult route(Message message) {
+        RoutingResult ordinary = host.rules().diverts().isEmpty() && !publisher.hasPendingRoutes()
+                ? routeCache.findOrdinary(host.table(), host.rules(), message, authorizer)
+                : null;
+        return ordinary == null ? findRoute(message) : completeRoute(message, ordinary);
+    }
+
+    private PublishResult findRoute(Message message) {
         MessageProperties properties = new MessageProperties(message);
         PublishResult result = routeCache.find(host.table(), host.rules(), properties, true, authorizer);
         if (result == PublishRefusal.NO_ACCESS && isReply(message)) {
