@@ -19,6 +19,8 @@ import org.junit.jupiter.params.provider.EnumSource;
 /** A producer's confirms, receipts and credit wait behind the other output of its connection. */
 class UnreadOutputWaitTest {
 
+    private static final String CLIENT = "the client, which does not read its socket fast enough";
+
     @AutoClose
     private final DeterministicBroker broker = new DeterministicBroker();
 
@@ -52,7 +54,7 @@ class UnreadOutputWaitTest {
         broker.setReading(client, false);
 
         client.getOutputStream().write(script.publish(0, 1, true));
-        assertThat(outputWaits()).containsExactly("earlier output, which the client has not read");
+        assertThat(outputWaits()).containsExactly(CLIENT);
 
         broker.setReading(client, true);
         assertThat(outputWaits()).isEmpty();
@@ -76,6 +78,6 @@ class UnreadOutputWaitTest {
         client.getOutputStream().write(script.publish(0, 1, true));
         client.getOutputStream().write(RawFrames.get(1, ProtocolScript.QUEUE, true));
 
-        assertThat(outputWaits()).containsExactly("a delivery of 500000 bytes, which the client has not read");
+        assertThat(outputWaits()).containsExactly("a delivery of 500000 bytes to " + CLIENT);
     }
 }

@@ -41,12 +41,11 @@ final class FramedOutput {
     /** Names what a frame that is written now would wait for; null if it would go to the socket in this iteration. */
     @Nullable
     String describeBacklog() {
-        boolean unread = connection.transport().hasUnsentOutput();
-        if (!isHeld()) {
-            return unread ? "earlier output, which the client has not read" : null;
+        String delivery = isHeld() ? "a delivery of " + items.getFirst().length() + " bytes to " : "";
+        if (connection.transport().hasUnsentOutput()) {
+            return delivery + "the client, which does not read its socket fast enough";
         }
-        return "a delivery of " + items.getFirst().length() + " bytes, which "
-                + (unread ? "the client has not read" : "the broker is still sending");
+        return isHeld() ? delivery + "the client, which the broker is still sending" : null;
     }
 
     void add(FramedBody frames, @Nullable ChunkedBody chunks, Body.Data data) {
