@@ -238,13 +238,16 @@ public enum LogEvent {
     INDEX_UNREADABLE(5108, Level.ERROR,
             "A block of a queue's index could not be read. The queue waits at that block and retries, so that it skips"
                     + " no message; other queues are unaffected. At most one line per 60 s per queue.",
-            "Check the disk. If the block is corrupt, stop the broker and run `sluicemq journal repair`, which rebuilds it."),
+            "Check the disk. If the block and its mirror are corrupt, stop the broker and run `sluicemq journal repair`."),
     SECTOR_UNREADABLE(5109, Level.ERROR,
             "A sector of a journal file keeps failing while the rest of the disk works. Its bytes count as corrupt.",
             "Take a backup and replace the disk."),
     SCRUB_FAILED(5110, Level.ERROR,
             "The background check found a corrupt or unreadable journal segment. No message has been removed yet.",
             "Take a backup and check the disk. `sluicemq journal repair --dry-run` lists the affected messages."),
+    INDEX_RESTORED(5111, Level.WARN,
+            "A block of a queue's index was corrupt. The queue read its mirror and replaced it. No message was affected.",
+            "Check the disk. The segment is kept in the `quarantine` directory."),
     CHECKPOINT_FAILED(5201, Level.WARN,
             "Writing a checkpoint failed and will be retried. Until then, recovery uses the previous checkpoint."
                     + " At most one line per 10 s.",

@@ -13,6 +13,7 @@ import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.Set;
 import java.util.UUID;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ConcurrentLinkedQueue;
@@ -62,6 +63,14 @@ public final class Journal {
     private final CheckpointWriter checkpointer;
     private final JournalScrubber scrubber;
     private final long recoveredEnd;
+    private final MirrorReader mirrors;
+    private final List<MirroredRecord> restoredByRecovery;
+    private final List<MirroredRecord> separatedAtRecovery;
+
+    /** The positions of the corrupt records that the {@link MirrorListener} knows. */
+    private final Set<Long> restored = ConcurrentHashMap.newKeySet();
+
+    private volatile MirrorListener mirrorListener = MirrorListener.NONE;
     private final List<JournalReader> readers = new ArrayList<>();
     private final List<JournalClient> clients = new CopyOnWriteArrayList<>();
     private final List<SegmentPin> pins = new CopyOnWriteArrayList<>();
@@ -104,7 +113,10 @@ public final class Journal {
         this.writer = new JournalWriter(this, disk, options, workers, tail, recovery.end());
         this.checkpointer = new CheckpointWriter(this, disk, recovery.checkpoints(), recovery.corruptCheckpoints());
         this.recycler = new SegmentRecycler(this, disk, options.segmentBytes(), workers.nanoTime());
-        this.scrubber = new JournalScrubber(this, disk, segments, workers.nanoTime());
+        this.restoredByRecovery = recovery.restored();
+        this.separatedAtRecovery = recovery.separated();
+        this.scrubber = new JournalScrubber(this, disk, segments, workers.nanoTime(), restoredByRecovery);
+        this.mirrors = new MirrorReader(disk, segments, journalId);
         this.durable = recovery.end();
         this.recoveredEnd = recovery.end();
         for (int i = 0; i <= options.readers(); i++) { // the last one reads near the tail
@@ -198,6 +210,14 @@ public final class Journal {
      */
     public void setReadFailureListener(Consumer<IOException> listener) {
         readFailureListener = listener;
+    }
+
+    /** Sets the listener, and tells it at once of the unprotected records that recovery has found. */
+    public void setMirrorListener(MirrorListener listener) {
+        mirrorListener = listener;
+        restoredByRecovery.forEach(this::onRestored);
+        separatedAtRecovery.forEach(this::onSeparated);
+        separatedAtRecovery.clear();
     }
 
     /**
@@ -370,7 +390,7 @@ public final class Journal {
 
     /** Returns blocking access to durable records. The caller must keep their segments from being deleted. */
     public RecordSource records() {
-        return new SegmentRecordSource(disk, segments, journalId());
+        return new SegmentRecordSource(disk, segments, journalId(), this::onRestored);
     }
 
     /** Protects the selected segments that have a retained record now, or receive a record later. */
@@ -638,6 +658,29 @@ public final class Journal {
     void onReadFailed(IOException failure) {
         if (readFailureListener instanceof Consumer<IOException> listener) {
             listener.accept(failure);
+        }
+    }
+
+    MirrorListener mirrorListener() {
+        return mirrorListener;
+    }
+
+    MirrorReader mirrors() {
+        return mirrors;
+    }
+
+    boolean areInOneSegment(long position, long other) {
+        return segments.find(position) == segments.find(other);
+    }
+
+    void onSeparated(MirroredRecord record) {
+        mirrorListener.onUnprotected(record.position(), record.payload(), null);
+    }
+
+    void onRestored(MirroredRecord record) {
+        if (restored.add(record.position())) {
+            mirrorListener.onUnprotected(record.position(), record.payload(),
+                    corruptionAt(record.position(), "invalid record"));
         }
     }
 

@@ -24,6 +24,7 @@ public final class JournalClient {
     private final Loop loop;
     private final JournalListener listener;
     private final RecordReservation claim = new RecordReservation();
+    private final MirrorWriter mirrors;
     private final Runnable wakeWriter;
     private final Runnable durableEvent;
     private final Runnable capacityEvent;
@@ -46,7 +47,11 @@ public final class JournalClient {
             journal.wakeWriter();
         };
         this.durableEvent = () -> listener.onDurable(journal.durable());
-        this.capacityEvent = listener::onCapacity;
+        this.mirrors = new MirrorWriter(journal, this, loop);
+        this.capacityEvent = () -> {
+            mirrors.onCapacity();
+            listener.onCapacity();
+        };
     }
 
     /**
@@ -118,7 +123,37 @@ public final class JournalClient {
         complete(JournalRecordFormat.PAD);
     }
 
-    private void complete(int type) {
+    /**
+     * Appends a record whose loss would cost more than its own bytes. A later record repeats it in another sector, from
+     * which a read {@linkplain JournalReadCallback#isMirrored restores} it. The record must not be moved by compaction.
+     *
+     * @param reserved whether to claim like {@link #claimReserved}
+     * @return the position, or {@link #NO_CAPACITY} as from {@link #claim}
+     */
+    public long appendMirrored(int type, ByteBuffer record, boolean reserved) {
+        if (!mirrors.prepare()) {
+            return NO_CAPACITY;
+        }
+        long position = reserved ? claimReserved(record.remaining()) : claim(record.remaining());
+        if (position != NO_CAPACITY) {
+            payload().put(record.duplicate());
+            commit(type);
+            mirrors.add(position, type, record.duplicate());
+        }
+        return position;
+    }
+
+    /** Returns the bytes to retain for a mirrored record. Compaction would otherwise take its mirror for dead data. */
+    public static int mirroredBytes(int payloadBytes) {
+        return 2 * payloadBytes + MirroredRecord.PREFIX_BYTES;
+    }
+
+    /** Appends the mirrors that still wait for their distance. Call before a checkpoint that refers to the originals. */
+    public void flushMirrors() {
+        mirrors.flush();
+    }
+
+    void complete(int type) {
         claim.complete(claimedPayload, type, journal.synced(), journal.journalId());
         claimedPayload = NO_CLAIM;
         if (!wakeScheduled) {

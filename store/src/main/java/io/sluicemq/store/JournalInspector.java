@@ -221,6 +221,12 @@ public final class JournalInspector {
         StringBuilder line = new StringBuilder().append(scanner.position()).append(' ');
         switch (type) {
             case JournalRecordFormat.PAD -> line.append("pad");
+            case JournalRecordFormat.MIRROR -> {
+                line.append("mirror of");
+                while (payload.hasRemaining()) {
+                    line.append(' ').append(MirroredRecord.decode(payload).position());
+                }
+            }
             case JournalRecordFormat.MARK -> line.append("mark, synced before: ").append(scanner.syncedBefore());
             case JournalRecordFormat.SEAL -> line.append("seal, next segment: ").append(payload.getLong(0));
             case JournalRecordFormat.MOVED -> {

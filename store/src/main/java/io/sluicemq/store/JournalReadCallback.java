@@ -20,6 +20,11 @@ public interface JournalReadCallback {
         return null;
     }
 
+    /** Returns whether the records were {@linkplain JournalClient#appendMirrored mirrored}, so that a search may pay. */
+    default boolean isMirrored() {
+        return false;
+    }
+
     /** Called in request order. The payload is little-endian and valid only during the call. */
     void onRecord(long position, int type, ByteBuffer payload);
 

@@ -21,6 +21,7 @@ final class JournalReadRequest implements Runnable {
     final int from;
     final int count;
     final @Nullable OmittedRange omitted;
+    final boolean mirrored;
     private final JournalReadCallback callback;
 
     private final int retainedBytes;
@@ -40,6 +41,7 @@ final class JournalReadRequest implements Runnable {
         this.count = count;
         this.callback = callback;
         this.omitted = callback.omittedRange();
+        this.mirrored = callback.isMirrored();
         this.retainedBytes = callback.retainedBytes();
         this.types = new int[count];
         this.ends = new int[count];

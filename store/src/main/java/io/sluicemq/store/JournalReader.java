@@ -206,6 +206,12 @@ final class JournalReader implements JournalWorkerScheduler.Step {
             return read(segment, position, request);
         } catch (CorruptJournalException e) {
             windowSegment = null;
+            if (request.mirrored && journal.mirrors().find(position) instanceof MirroredRecord mirrored) {
+                journal.onReadFailed(e);
+                journal.onRestored(mirrored);
+                request.add(mirrored.type(), mirrored.payload());
+                return true;
+            }
             if (mayBecomeReadable(segment, position)) {
                 throw new IOException(
                         segment.fileName() + " has an unreadable sector at or after offset " + e.offset());

@@ -43,6 +43,9 @@ final class JournalRecordFormat {
     /** A compaction copy. Payload: old position (8 bytes), original type (1), 3 zeros, original payload. */
     static final int MOVED = 252;
 
+    /** Repeats earlier records; see {@link MirroredRecord}. Older releases skip it, like every internal type. */
+    static final int MIRROR = 251;
+
     static final int SEAL_PAYLOAD_BYTES = 8;
     static final int SEAL_BYTES = aligned(HEADER_BYTES + SEAL_PAYLOAD_BYTES);
     static final int MOVED_PREFIX_BYTES = 12;

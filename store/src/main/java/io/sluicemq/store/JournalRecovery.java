@@ -5,9 +5,11 @@ import io.sluicemq.store.disk.DiskFile;
 import io.sluicemq.store.disk.DiskFullException;
 import java.io.IOException;
 import java.io.UncheckedIOException;
+import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
+import java.util.OptionalLong;
 import java.util.Set;
 import java.util.UUID;
 import org.jspecify.annotations.Nullable;
@@ -27,6 +29,8 @@ final class JournalRecovery {
     private final List<JournalSegment> segments = new ArrayList<>();
     private final List<String> checkpointNames = new ArrayList<>();
     private final List<String> leftovers = new ArrayList<>();
+    private final List<MirroredRecord> restored = new ArrayList<>();
+    private final List<MirroredRecord> separated = new ArrayList<>();
     private final List<String> corruptCheckpoints = new ArrayList<>();
     private final List<CheckpointFile> checkpoints = new ArrayList<>();
     /** One range for the last segment, preceded by one for the previous segment if the last one has no records. */
@@ -58,7 +62,8 @@ final class JournalRecovery {
         }
         readIdentity();
         visitor.begin(
-                new SegmentRecordSource(disk, new ActiveSegmentList(segments), SegmentHeader.maskOf(journalId())));
+                new SegmentRecordSource(disk, new ActiveSegmentList(segments), SegmentHeader.maskOf(journalId()),
+                        restored::add));
         CheckpointFile checkpoint = chooseCheckpoint();
         long from;
         if (checkpoint != null) {
@@ -208,22 +213,41 @@ final class JournalRecovery {
     private long scanSegment(JournalSegment segment, long from, long snapshot, int index) throws IOException {
         try (DiskFile file = disk.openReadOnly(segment.fileName())) {
             SegmentScanner scanner = new SegmentScanner(file, segment, SegmentHeader.maskOf(journalId()), from);
+            long start = from;
             while (true) {
                 switch (scanner.next()) {
                     case SEAL -> {
-                        onScanned(segment, scanner, from);
+                        onScanned(segment, scanner, start);
                         progress(segment.end - scanner.position());
                         return scanner.payload().getLong();
                     }
                     case NONE -> {
-                        onScanned(segment, scanner, from);
-                        endAt(segment, scanner, index);
-                        return -1;
+                        onScanned(segment, scanner, start);
+                        try {
+                            endAt(segment, scanner, index);
+                            return -1;
+                        } catch (CorruptJournalException e) {
+                            start = skipRedundant(scanner, snapshot).orElseThrow(() -> e);
+                            scanner = new SegmentScanner(file, segment, SegmentHeader.maskOf(journalId()), start);
+                        }
                     }
-                    case RECORD -> visit(scanner, snapshot);
+                    case RECORD -> visit(segment, scanner, snapshot);
                 }
             }
         }
+    }
+
+    /** Returns the position after a corrupt record that has a mirror or is one, so that nothing is lost with it. */
+    private OptionalLong skipRedundant(SegmentScanner scanner, long snapshot) throws IOException {
+        var mirrors = new MirrorReader(disk, new ActiveSegmentList(segments), SegmentHeader.maskOf(journalId()));
+        if (mirrors.find(scanner.position()) instanceof MirroredRecord record) {
+            restored.add(record);
+            if (record.position() >= snapshot) {
+                visitor.record(record.position(), record.type(), record.payload());
+            }
+            return OptionalLong.of(record.end());
+        }
+        return scanner.endOfCorruptMirror();
     }
 
     private void onScanned(JournalSegment segment, SegmentScanner scanner, long from) {
@@ -234,7 +258,13 @@ final class JournalRecovery {
         unproven.add(UnprovenRange.of(segment, scanner));
     }
 
-    private void visit(SegmentScanner scanner, long snapshot) {
+    private void visit(JournalSegment segment, SegmentScanner scanner, long snapshot) {
+        if (scanner.type() == JournalRecordFormat.MIRROR) {
+            // The entries are in the order of their positions.
+            for (ByteBuffer in = scanner.payload(); in.hasRemaining() && in.getLong(in.position()) < segment.start;) {
+                separated.add(MirroredRecord.decode(in));
+            }
+        }
         progress(JournalRecordFormat.aligned(JournalRecordFormat.HEADER_BYTES + scanner.payloadBytes()));
         scanner.replay(visitor, snapshot);
     }
@@ -375,6 +405,16 @@ final class JournalRecovery {
     /** The intact checkpoints, oldest first. */
     List<CheckpointFile> checkpoints() {
         return checkpoints;
+    }
+
+    /** The replayed mirrors that are not in the segments of their originals. */
+    List<MirroredRecord> separated() {
+        return separated;
+    }
+
+    /** The corrupt records that were read from their mirrors. */
+    List<MirroredRecord> restored() {
+        return restored;
     }
 
     List<String> corruptCheckpoints() {

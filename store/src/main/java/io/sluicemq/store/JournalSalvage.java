@@ -60,6 +60,11 @@ public final class JournalSalvage {
         List<Disk.Entry> files = salvage.disk.list();
         salvage.readHeadersAndCheckpoints(files);
         salvage.scanSegments(files);
+        MirrorReader mirrors =
+                new MirrorReader(salvage.disk, salvage.segmentList(), SegmentHeader.maskOf(salvage.journalId()));
+        for (SalvagedSegment each : salvage.segments.values()) {
+            each.restoreFrom(mirrors);
+        }
         salvage.findGaps();
         return salvage;
     }
@@ -100,6 +105,10 @@ public final class JournalSalvage {
         }
     }
 
+    private ActiveSegmentList segmentList() {
+        return new ActiveSegmentList(segments.values().stream().map(each -> each.segment).toList());
+    }
+
     private UUID journalId() {
         return Objects.requireNonNull(journalId);
     }
@@ -130,7 +139,13 @@ public final class JournalSalvage {
                 break;
             }
             reportMissing(expected, segment.start);
-            each.holes.forEach((from, to) -> reportGap(segment, from, to, (to - from) + " corrupt bytes"));
+            each.holes.forEach((from, to) -> {
+                if (each.lostBytes(from, to) > 0) {
+                    reportGap(segment, from, to, (to - from) + " corrupt bytes");
+                }
+            });
+            each.restored.keySet().forEach(position -> findings.add("RESTORED " + segment.fileName() + " at offset "
+                    + (position - segment.start) + ": a corrupt record, from its mirror"));
             Map.Entry<Long, SalvagedSegment> later = segments.higherEntry(segment.start);
             long end = later == null ? Long.MAX_VALUE : later.getKey();
             if (each.next == SalvagedSegment.UNSEALED && !isRegularEnd(each, later == null ? null : later.getValue())) {
@@ -206,9 +221,7 @@ public final class JournalSalvage {
     /** Replays the journal as recovery will after {@link #rewrite} with the same chunks. */
     public void replay(List<ByteBuffer> extraChunks, JournalReplayVisitor visitor) throws IOException {
         long position = checkpointPosition();
-        visitor.begin(new SegmentRecordSource(disk,
-                new ActiveSegmentList(segments.values().stream().map(each -> each.segment).toList()),
-                SegmentHeader.maskOf(journalId())));
+        visitor.begin(new SegmentRecordSource(disk, segmentList(), SegmentHeader.maskOf(journalId()), _ -> {}));
         if (checkpoint != null) {
             CheckpointFile.read(disk, checkpoint.name(), chunk -> visitor.checkpoint(position, chunk));
         }

@@ -57,6 +57,9 @@ final class JournalSegment {
     /** Whether the {@link JournalScrubber} has found corruption. */
     volatile boolean corrupt;
 
+    /** Whether the {@link JournalScrubber} has reported the records that lack a mirror. Its thread only. */
+    boolean mirrorsChecked;
+
     /** When a reader first found an unreadable sector, or null. */
     volatile @Nullable Long unreadableSinceNanos;
 

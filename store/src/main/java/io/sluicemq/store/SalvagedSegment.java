@@ -7,6 +7,7 @@ import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
 import java.util.Map;
 import java.util.NavigableMap;
+import java.util.Objects;
 import java.util.TreeMap;
 import java.util.UUID;
 import java.util.function.Consumer;
@@ -21,6 +22,9 @@ final class SalvagedSegment {
     final JournalSegment segment;
     /** Corrupt ranges that an intact record follows, from start to end position. */
     final NavigableMap<Long, Long> holes = new TreeMap<>();
+
+    /** The records in the holes that have an intact mirror, by position. */
+    final NavigableMap<Long, MirroredRecord> restored = new TreeMap<>();
 
     private final UUID journalId;
     boolean headerIntact;
@@ -70,6 +74,19 @@ final class SalvagedSegment {
         }
     }
 
+    void restoreFrom(MirrorReader mirrors) throws IOException {
+        if (!holes.isEmpty()) {
+            mirrors.findAll(segment, holes.firstKey(), each -> firstIntact(each.position()) >= each.end())
+                    .forEach(each -> restored.put(each.position(), each));
+        }
+    }
+
+    /** Returns the bytes of a hole that no mirror restores. */
+    long lostBytes(long from, long to) {
+        return to - from
+                - restored.subMap(from, to).values().stream().mapToLong(each -> each.end() - each.position()).sum();
+    }
+
     boolean isEmpty() {
         return next == UNSEALED && dataEnd == segment.firstRecord();
     }
@@ -102,7 +119,7 @@ final class SalvagedSegment {
         }
     }
 
-    /** Writes a sealed copy in which padding replaces the holes, so that every record keeps its position. */
+    /** Writes a sealed copy in which restored records and padding replace the holes, so that every record keeps its position. */
     void writeRepaired(DiskFile original, DiskFile copy, long nextSegment) throws IOException {
         long mask = SegmentHeader.maskOf(journalId);
         long used = dataEnd - segment.start;
@@ -114,7 +131,15 @@ final class SalvagedSegment {
         for (Map.Entry<Long, Long> hole : holes.entrySet()) {
             long at = hole.getKey();
             while (at < hole.getValue()) {
-                long left = hole.getValue() - at;
+                if (restored.get(at) instanceof MirroredRecord record) {
+                    copy.write(JournalRecordFormat.encodeSynced(record.type(), record.payload(), at, mask),
+                            at - segment.start);
+                    at = record.end();
+                    continue;
+                }
+                long left =
+                        Math.min(hole.getValue(), Objects.requireNonNullElse(restored.higherKey(at), Long.MAX_VALUE))
+                                - at;
                 int bytes = left > MAX_PAD_BYTES ? MAX_PAD_BYTES / 2 : (int) left; // the rest must fit a header
                 ByteBuffer zeros = ByteBuffer.allocate(bytes - JournalRecordFormat.HEADER_BYTES);
                 copy.write(

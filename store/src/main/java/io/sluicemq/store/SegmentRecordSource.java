@@ -5,10 +5,17 @@ import io.sluicemq.store.disk.DiskFile;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
+import java.util.function.Consumer;
 import java.util.zip.CRC32C;
+import org.jspecify.annotations.Nullable;
 
-/** Reads records from segment files. It keeps no file open. */
-record SegmentRecordSource(Disk disk, ActiveSegmentList segments, long journalId) implements RecordSource {
+/**
+ * Reads records from segment files, or else from their mirrors. It keeps no file open.
+ *
+ * @param onRestored receives each record whose original is corrupt
+ */
+record SegmentRecordSource(Disk disk, ActiveSegmentList segments, long journalId, Consumer<MirroredRecord> onRestored)
+        implements RecordSource {
 
     @Override
     public ByteBuffer read(long position, int payloadBytes) throws IOException {
@@ -18,16 +25,29 @@ record SegmentRecordSource(Disk disk, ActiveSegmentList segments, long journalId
             throw new CorruptJournalException(disk.location(), SegmentHeader.fileName(start), 0,
                     "the segment is missing or truncated");
         }
+        try (DiskFile file = disk.openReadOnly(segment.fileName())) {
+            if (readIfIntact(file, segment, journalId, position, payloadBytes) instanceof ByteBuffer payload) {
+                return payload;
+            }
+        }
+        if (new MirrorReader(disk, segments, journalId).find(position) instanceof MirroredRecord mirrored) {
+            onRestored.accept(mirrored);
+            return mirrored.payload();
+        }
+        throw new CorruptJournalException(disk.location(), segment.fileName(), position - segment.start,
+                "invalid record");
+    }
+
+    /** Returns the payload, or null if no intact record of this size is at the position. */
+    static @Nullable ByteBuffer readIfIntact(DiskFile file, JournalSegment segment, long journalId, long position,
+            int payloadBytes) throws IOException {
         int length = JournalRecordFormat.HEADER_BYTES + payloadBytes;
         ByteBuffer record = ByteBuffer.allocate(length).order(ByteOrder.LITTLE_ENDIAN);
-        try (DiskFile file = disk.openReadOnly(segment.fileName())) {
-            if (file.read(record, position - segment.start) < length
-                    || JournalRecordFormat.length(record.clear(), 0) != length
-                    || JournalRecordFormat.type(record, 0) > JournalRecordFormat.MAX_USER_TYPE
-                    || !JournalRecordFormat.isValid(record, 0, length, position, journalId, new CRC32C())) {
-                throw new CorruptJournalException(disk.location(), segment.fileName(), position - segment.start,
-                        "invalid record");
-            }
+        if (file.read(record, position - segment.start) < length
+                || JournalRecordFormat.length(record.clear(), 0) != length
+                || JournalRecordFormat.type(record, 0) > JournalRecordFormat.MAX_USER_TYPE
+                || !JournalRecordFormat.isValid(record, 0, length, position, journalId, new CRC32C())) {
+            return null;
         }
         return record.clear().slice(JournalRecordFormat.HEADER_BYTES, payloadBytes).order(ByteOrder.LITTLE_ENDIAN);
     }

@@ -4,6 +4,7 @@ import io.sluicemq.store.disk.DiskFile;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
+import java.util.OptionalLong;
 import java.util.UUID;
 import java.util.function.IntFunction;
 import java.util.zip.CRC32C;
@@ -90,6 +91,18 @@ final class SegmentScanner {
             }
         }
         return false;
+    }
+
+    /**
+     * After {@link ScanResult#NONE}, returns the end of the invalid record if its header is that of a mirror and the next
+     * intact record confirms its length. No record that recovery needs has a type within two bits of a mirror's.
+     */
+    OptionalLong endOfCorruptMirror() throws IOException {
+        if (!hasPlausibleHeader(position) || type() != JournalRecordFormat.MIRROR) {
+            return OptionalLong.empty();
+        }
+        long end = position + JournalRecordFormat.aligned(JournalRecordFormat.length(window, offset()));
+        return skipCorrupt() && next == end ? OptionalLong.of(end) : OptionalLong.empty();
     }
 
     /** Passes the record to the visitor unless it is internal or the checkpoint covers it; returns whether it did. */

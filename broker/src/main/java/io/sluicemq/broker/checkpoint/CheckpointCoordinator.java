@@ -364,6 +364,9 @@ public final class CheckpointCoordinator {
                 chunks.add(chunk(buffer.remaining()).put(buffer).flip());
             }
             boolean done = snapshot == null && remaining.isEmpty();
+            if (done) {
+                context.storage().journal().flushMirrors();
+            }
             context.loop().send(home, () -> {
                 chunks.forEach(CheckpointCoordinator.this::append);
                 if (done) {

@@ -32,6 +32,7 @@ import io.sluicemq.broker.admin.BlockingEpisodeRecorder;
 import io.sluicemq.broker.admin.notification.EventPublisher;
 import io.sluicemq.broker.checkpoint.CheckpointCoordinator;
 import io.sluicemq.broker.checkpoint.CompactionHandler;
+import io.sluicemq.broker.checkpoint.IndexBlockRewriter;
 import io.sluicemq.broker.checkpoint.RequestedCompaction;
 import io.sluicemq.broker.eventloop.BatchedLoopQuery;
 import io.sluicemq.broker.eventloop.CrossLoopCallback;
@@ -363,6 +364,8 @@ public final class BrokerEngine implements LinkBroker {
         hosts.values().forEach(BrokerEngine::startExtensions);
         contexts[0].loop().execute(checkpoints::start);
         contexts[0].loop().execute(diskShares::start);
+        journal.setMirrorListener(new IndexBlockRewriter(Stream.of(contexts).map(each -> new IndexBlockRewriter.Target(
+                each.queues(), each.storage(), each.counters(), each.metrics().events())).toList()));
         store.recovery().clear();
     }
 

@@ -112,6 +112,11 @@ final class JournalIndexBlockStore implements IndexBlockStore {
             private @Nullable IOException malformed;
 
             @Override
+            public boolean isMirrored() {
+                return true;
+            }
+
+            @Override
             public void onRecord(long position, int type, ByteBuffer payload) {
                 try {
                     contents = BlockContents.ofRecord(block, payload);
@@ -148,7 +153,7 @@ final class JournalIndexBlockStore implements IndexBlockStore {
     @Override
     public void release(IndexBlock block) {
         counters.decrement(Counter.INDEX_BLOCKS);
-        storage.journal().releasePaged(block.position(), block.payloadBytes());
+        storage.journal().releasePaged(block.position(), block.retainedBytes());
         countChange(block);
     }
 
@@ -217,7 +222,7 @@ final class JournalIndexBlockStore implements IndexBlockStore {
                 release(block);
             } else {
                 counters.decrement(Counter.INDEX_BLOCKS);
-                queue.journal().releaseRecord(block.position(), block.payloadBytes(), null);
+                queue.journal().releaseRecord(block.position(), block.retainedBytes(), null);
             }
             next();
         }

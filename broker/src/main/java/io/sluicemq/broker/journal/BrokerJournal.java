@@ -277,12 +277,15 @@ public final class BrokerJournal implements JournalListener {
      * @return the position, or {@link #NONE} if there is no capacity, in which case {@link Listener#onCapacity} follows
      */
     public long appendImported(int type, ByteBuffer record) {
-        long position = client.claim(record.remaining());
+        boolean mirrored = type == JournalRecordType.INDEX_BLOCK;
+        long position = mirrored ? client.appendMirrored(type, record, false) : client.claim(record.remaining());
         if (position == JournalClient.NO_CAPACITY) {
             return NONE;
         }
-        client.payload().put(record.duplicate());
-        endClaim(type, true);
+        if (!mirrored) {
+            client.payload().put(record.duplicate());
+            endClaim(type, true);
+        }
         checkEnd(position);
         return position;
     }
@@ -391,15 +394,18 @@ public final class BrokerJournal implements JournalListener {
      */
     public long appendIndexBlock(ByteBuffer record, boolean reserved) {
         int length = record.remaining();
-        long position = reserved ? client.claimReserved(length) : client.claim(length);
+        long position = client.appendMirrored(JournalRecordType.INDEX_BLOCK, record, reserved);
         if (position == JournalClient.NO_CAPACITY) {
             return NONE;
         }
-        client.payload().put(record);
-        endClaim(JournalRecordType.INDEX_BLOCK, true);
-        journal.retain(position, length, 1);
+        journal.retain(position, JournalClient.mirroredBytes(length), 1);
         checkEnd(position);
         return position;
+    }
+
+    /** See {@link JournalClient#flushMirrors}. */
+    public void flushMirrors() {
+        client.flushMirrors();
     }
 
     /** See {@link Journal#keepForCheckpoints}. */

@@ -224,6 +224,11 @@ public final class JournalReadScheduler {
         }
 
         @Override
+        public boolean isMirrored() {
+            return requireNonNull(callback).isMirrored();
+        }
+
+        @Override
         public void onRecord(long position, int type, ByteBuffer payload) {
             requireNonNull(callback).onRecord(position, type, payload);
         }

@@ -108,10 +108,10 @@ class DiskShareTest {
         blocked.result();
     }
 
-    /** The headers of these small segments take another eighth. */
+    /** The headers of these small segments take another eighth, and their small index blocks with mirrors a little more. */
     private void assertThreeQuarters(int messages) {
         assertThat((double) messages * persistent("", "q", BODY).sizeBytes() / broker.log().space().capacityBytes())
-                .isBetween(0.65, 0.85);
+                .isBetween(0.62, 0.85);
     }
 
     @ParameterizedTest

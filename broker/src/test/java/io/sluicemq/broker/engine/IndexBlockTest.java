@@ -19,10 +19,6 @@ import io.sluicemq.api.producer.Producer;
 import io.sluicemq.broker.engine.TestBroker.TestClient;
 import io.sluicemq.broker.engine.TestBroker.TestConsumer;
 import io.sluicemq.store.disk.Disk;
-import io.sluicemq.store.disk.DiskFile;
-import java.io.IOException;
-import java.io.UncheckedIOException;
-import java.nio.ByteBuffer;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Comparator;
@@ -199,16 +195,18 @@ class IndexBlockTest {
     }
 
     @Test
-    void shouldWaitAtACorruptBlockWithoutSkippingItsMessages() {
+    void shouldWaitAtABlockWithoutAnIntactCopyAndSkipNoMessage() {
         start(Map.of());
         fill(COUNT, IndexBlockTest::plain);
         long position = broker.queue("q").persistence().storedIndexes().getFirst().references().getFirst().position();
-        flipByteOfRecord(position);
+        broker.checkpoint();
+        JournalDamage.flipAll(broker.disk, JournalDamage.MIRROR);
+        JournalDamage.flipRecord(broker.disk, position);
 
         TestConsumer consumer = drain("q");
         assertThat(consumer.texts()).hasSizeLessThan(COUNT);
 
-        flipByteOfRecord(position);
+        JournalDamage.flipRecord(broker.disk, position);
         pass(6000);
         assertThat(consumer.texts()).isEqualTo(numbers(0, COUNT));
     }
@@ -218,7 +216,9 @@ class IndexBlockTest {
         start(Map.of());
         fill(COUNT, IndexBlockTest::plain);
         broker.checkpoint();
-        flipByteOfRecord(broker.queue("q").persistence().storedIndexes().getFirst().references().getFirst().position());
+        JournalDamage.flipAll(broker.disk, JournalDamage.MIRROR);
+        JournalDamage.flipRecord(broker.disk,
+                broker.queue("q").persistence().storedIndexes().getFirst().references().getFirst().position());
 
         client.<Long>asks(reply -> client.client.topology().purgeQueue("q", reply)).result();
         use(broker.crashAndReopen());
@@ -234,7 +234,10 @@ class IndexBlockTest {
         IntFunction<Message> bulk = _ -> JournaledTestBroker.persistent("bulk", "x".repeat(2000));
         fill(3 * COUNT / 2,
                 i -> i % 3 == 0 ? plain(i) : i % 3 == 1 ? JournaledTestBroker.persistent("other", "x") : bulk.apply(i));
-        flipByteOfRecord(broker.queue("q").persistence().storedIndexes().getFirst().references().getFirst().position());
+        broker.checkpoint();
+        JournalDamage.flipAll(broker.disk, JournalDamage.MIRROR);
+        JournalDamage.flipRecord(broker.disk,
+                broker.queue("q").persistence().storedIndexes().getFirst().references().getFirst().position());
         purgeAndCompact("bulk");
         long segments = fileSizes(".log").count();
 
@@ -390,17 +393,6 @@ class IndexBlockTest {
         broker.checkpoint(); // only segments that two checkpoints cover are compacted
         for (int i = 0; i < 200; i++) {
             pass(1000);
-        }
-    }
-
-    private void flipByteOfRecord(long position) {
-        int offset = (int) (position % JournaledTestBroker.SMALL.segmentBytes());
-        String name = "%016x.log".formatted(position - offset);
-        try (DiskFile file = broker.disk.open(name)) {
-            file.write(ByteBuffer.wrap(new byte[] {(byte) ~broker.disk.content(name)[offset + 16]}), offset + 16L);
-            file.sync();
-        } catch (IOException e) {
-            throw new UncheckedIOException(e);
         }
     }
 }

@@ -16,20 +16,14 @@ import io.sluicemq.broker.engine.TestBroker.TestClient;
 import io.sluicemq.broker.engine.TestBroker.TestConsumer;
 import io.sluicemq.broker.queue.entry.QueueEntry;
 import io.sluicemq.broker.queue.index.IndexBlock;
-import io.sluicemq.broker.recovery.RepairPlan;
 import io.sluicemq.broker.settings.AddressConfigKeys;
 import io.sluicemq.broker.settings.AddressFullPolicy;
 import io.sluicemq.broker.settings.AddressRule;
 import io.sluicemq.broker.settings.AddressSettings;
 import io.sluicemq.broker.settings.SlowConsumerTopicRules;
 import io.sluicemq.store.JournalOptions;
-import io.sluicemq.store.JournalSalvage;
 import io.sluicemq.store.SyncMode;
-import io.sluicemq.store.disk.Disk;
-import io.sluicemq.store.disk.DiskFile;
 import java.io.IOException;
-import java.nio.ByteBuffer;
-import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Instant;
 import java.util.ArrayList;
@@ -39,7 +33,6 @@ import java.util.Map;
 import java.util.SplittableRandom;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.IntStream;
-import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -458,12 +451,14 @@ class StreamQueueTest {
         start(Map.of());
         fill(0, 100);
         IndexBlock block = broker.queue("s").persistence().storedIndexes().getFirst().references().getFirst();
-        flipByteOfRecord(block.position());
-        flipByteOfRecord(block.minPosition());
+        broker.checkpoint();
+        JournalDamage.flipAll(broker.disk, JournalDamage.MIRROR);
+        JournalDamage.flipRecord(broker.disk, block.position());
+        JournalDamage.flipRecord(broker.disk, block.minPosition());
         TestConsumer consumer = read("first");
         assertRange(consumer, 0, (int) block.firstSequence());
 
-        flipByteOfRecord(block.position());
+        JournalDamage.flipRecord(broker.disk, block.position());
         pass(6);
 
         assertThat(entries(consumer)).isEqualTo(
@@ -478,10 +473,11 @@ class StreamQueueTest {
         IndexBlock block = broker.queue("s").persistence().storedIndexes().getFirst().references().getFirst();
         broker.checkpoint();
         broker.store.close();
-        flipByteOfRecord(block.position());
-        flipByteOfRecord(block.minPosition());
+        JournalDamage.flipAll(broker.disk, JournalDamage.MIRROR);
+        JournalDamage.flipRecord(broker.disk, block.position());
+        JournalDamage.flipRecord(broker.disk, block.minPosition());
 
-        repairIn(directory);
+        JournalDamage.repair(broker.disk, directory);
         use(broker.crashAndReopen());
         fill(100, 101);
 
@@ -495,40 +491,10 @@ class StreamQueueTest {
         long first = broker.log().end();
         fill(0, 3);
         broker.store.close();
-        flipByteOfRecord(first);
+        JournalDamage.flipRecord(broker.disk, first);
 
-        assertThat(repairIn(directory)).filteredOn(each -> each.startsWith("UNCERTAIN")).singleElement().asString()
+        assertThat(JournalDamage.repair(broker.disk, directory)).filteredOn(each -> each.startsWith("UNCERTAIN"))
+                .singleElement().asString()
                 .contains("queue 's'");
-    }
-
-    /** Repair works on real files, so the journal is copied there and back. */
-    private List<String> repairIn(Path directory) throws IOException {
-        Path journal = Files.createDirectory(directory.resolve("log"));
-        for (Disk.Entry each : broker.disk.list()) {
-            Files.write(journal.resolve(each.name()), broker.disk.content(each.name()));
-            broker.disk.delete(each.name());
-        }
-        JournalSalvage salvage = JournalSalvage.scan(journal);
-        RepairPlan plan = RepairPlan.of(salvage, Features::newReplayer, null);
-        salvage.rewrite(plan.chunks(), Files.createDirectory(directory.resolve("originals")));
-        try (Stream<Path> files = Files.list(journal)) {
-            for (Path each : files.toList()) {
-                try (DiskFile file = broker.disk.create(each.getFileName().toString())) {
-                    file.write(ByteBuffer.wrap(Files.readAllBytes(each)), 0);
-                    file.sync();
-                }
-            }
-        }
-        broker.disk.syncDirectory();
-        return plan.findings();
-    }
-
-    private void flipByteOfRecord(long position) throws IOException {
-        int offset = (int) (position % JournaledTestBroker.SMALL.segmentBytes());
-        String name = "%016x.log".formatted(position - offset);
-        try (DiskFile file = broker.disk.open(name)) {
-            file.write(ByteBuffer.wrap(new byte[] {(byte) ~broker.disk.content(name)[offset + 16]}), offset + 16L);
-            file.sync();
-        }
     }
 }

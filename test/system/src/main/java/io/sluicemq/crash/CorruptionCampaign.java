@@ -73,7 +73,8 @@ public final class CorruptionCampaign implements Callable<Integer> {
                 findings.count("faults that destroyed a chunk");
             }
             if (fault.destroysIndexBlock()) {
-                findings.count("faults that destroyed an index block");
+                findings.count("faults that destroyed an index block"
+                        + (fault.destroysIndexBlockAndMirror() ? " and its mirror" : ""));
             }
             try {
                 findings.count(

@@ -38,8 +38,8 @@ final class CorruptionTrial {
     String run(boolean repairFirst) throws IOException, InterruptedException, TimeoutException {
         fault.result().writeTo(data);
         verified = StorageToolResult.verify(data);
-        // A queue waits at a corrupt index block, and its log line asks for a repair.
-        if ((repairFirst || fault.destroysIndexBlock()) && verified.exitCode() == 1) {
+        // A queue waits at an index block whose mirror is lost too, and its log line asks for a repair.
+        if ((repairFirst || fault.destroysIndexBlockAndMirror()) && verified.exitCode() == 1) {
             repair();
         }
         Map<String, List<Long>> delivered = new TreeMap<>();

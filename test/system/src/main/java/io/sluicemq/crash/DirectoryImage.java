@@ -28,6 +28,7 @@ record DirectoryImage(NavigableMap<String, byte[]> files) {
     static final int TOPOLOGY = 5;
     static final int CHUNK = 13;
     static final int INDEX_BLOCK = 15;
+    static final int MIRROR = 251;
     static final int MOVED = 252;
     static final int MARK = 253;
 
@@ -157,6 +158,18 @@ record DirectoryImage(NavigableMap<String, byte[]> files) {
             }
         }
         return records;
+    }
+
+    boolean isMirrorOf(StoredRecord mirror, StoredRecord original) {
+        ByteBuffer in = ByteBuffer.wrap(files.get(mirror.file)).order(ByteOrder.LITTLE_ENDIAN);
+        long position = Long.parseLong(original.file.replaceAll("log/|\\.log", ""), 16) + original.offset;
+        for (int at = mirror.offset + HEADER_BYTES; mirror.type == MIRROR && at < mirror.end;
+                at += 13 + in.getInt(at + 9)) {
+            if (in.getLong(at) == position) {
+                return true;
+            }
+        }
+        return false;
     }
 
     /** Whether a record of this image is unchanged in another one. */

@@ -69,6 +69,12 @@ record InjectedFault(CorruptionTemplate template, Kind kind, String file, int of
         return destroyedRecords().stream().anyMatch(each -> each.type() == DirectoryImage.INDEX_BLOCK);
     }
 
+    boolean destroysIndexBlockAndMirror() {
+        return destroyedRecords().stream().anyMatch(block -> block.type() == DirectoryImage.INDEX_BLOCK
+                && template.records().stream().noneMatch(each -> template.image().isMirrorOf(each, block)
+                        && template.image().isIntactIn(result, each)));
+    }
+
     /** Whether the fault destroyed the end of a killed broker's journal, with every record that proves it synced. */
     boolean destroysTail() {
         List<DirectoryImage.StoredRecord> destroyed = destroyedRecords();

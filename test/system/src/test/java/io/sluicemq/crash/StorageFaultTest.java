@@ -128,7 +128,7 @@ class StorageFaultTest {
         image.writeTo(data);
 
         assertThat(StorageToolResult.verify(data).exitCode()).isEqualTo(1);
-        assertThat(StorageToolResult.repair(data, false).output()).contains("REBUILT", " 0 known to be lost");
+        assertThat(StorageToolResult.repair(data, false).output()).contains("RESTORED", " 0 known to be lost");
         assertThat(drain(data, "orders")).isEqualTo(allExcept(10_000, -1));
     }
 

@@ -85,7 +85,7 @@ enum EventFormat {
             case LOGIN_FAILED -> select("", "SECURITY_AUTHENTICATION_VIOLATION", "user.authentication.failure");
             case LINK_CONNECTED -> select("NetworkBridge", "BRIDGE_STARTED", "shovel.worker.status");
             case LINK_DISCONNECTED -> select("NetworkBridge", "BRIDGE_STOPPED", "shovel.worker.status");
-            case CONNECTION_FORCED, LIMIT_REACHED, RELOADED, ADMIN_ACTION -> "";
+            case CONNECTION_FORCED, LIMIT_REACHED, RELOADED, INDEX_RESTORED, ADMIN_ACTION -> "";
         };
     }
 

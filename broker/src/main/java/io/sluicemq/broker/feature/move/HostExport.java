@@ -234,7 +234,7 @@ final class HostExport implements VirtualHostStore.Export {
 
     private void readChunk(ChunkSequence body) {
         long position = body.position(nextChunk);
-        read(new long[] {position}, (records, failure) -> {
+        read(new long[] {position}, false, (records, failure) -> {
             if (failure == null && body.skipPrefix(nextChunk, records.getFirst())) {
                 emit(ExportFrame.BODY, body.id(), records.getFirst());
                 if (++nextChunk == body.count()) {
@@ -257,7 +257,7 @@ final class HostExport implements VirtualHostStore.Export {
 
     /** @param handler receives the ID of the queue, and the contents without the transient messages */
     private void readBlock(IndexBlock block, BiConsumer<Long, BlockContents> handler) {
-        read(new long[] {block.position()}, (records, failure) -> {
+        read(new long[] {block.position()}, true, (records, failure) -> {
             if (failure != null) {
                 return false;
             }
@@ -274,7 +274,7 @@ final class HostExport implements VirtualHostStore.Export {
 
     private void readMessages() {
         long[] unread = Arrays.copyOfRange(group.positions(), sent, group.positions().length);
-        read(unread, (records, failure) -> {
+        read(unread, false, (records, failure) -> {
             for (int i = 0; i < records.size(); i++) {
                 messages.add(new ExportFrame(ExportFrame.MESSAGE, unread[i], records.get(i)));
             }
@@ -283,9 +283,15 @@ final class HostExport implements VirtualHostStore.Export {
     }
 
     /** @param handler receives the first of the records, and returns whether the export can continue */
-    private void read(long[] positions, BiPredicate<List<ByteBuffer>, @Nullable IOException> handler) {
+    private void read(long[] positions, boolean mirrored,
+            BiPredicate<List<ByteBuffer>, @Nullable IOException> handler) {
         List<ByteBuffer> records = new ArrayList<>();
         storage.reads().read(host.name(), this, positions, positions.length, 0, new JournalReadCallback() {
+            @Override
+            public boolean isMirrored() {
+                return mirrored;
+            }
+
             @Override
             public void onRecord(long position, int type, ByteBuffer payload) {
                 records.add(CheckpointChunks.chunk(payload.remaining()).put(payload).flip());

@@ -90,7 +90,7 @@ public final class RecoveredBlocks {
                 unchanged = retainOrLoad(level, block, replay, live);
             }
             if (unchanged) {
-                live.retain(block.position(), block.payloadBytes());
+                live.retain(block.position(), block.retainedBytes());
                 retained++;
                 remaining.add(block);
             } else {

@@ -2,6 +2,7 @@ package io.sluicemq.broker.queue.index;
 
 import io.sluicemq.api.message.Message;
 import io.sluicemq.broker.queue.entry.QueueEntry;
+import io.sluicemq.store.JournalClient;
 import java.util.List;
 
 /**
@@ -60,6 +61,11 @@ public record IndexBlock(
 
     public IndexBlock {
         durable = durable.equals(totals) ? totals : durable.entries == 0 ? Totals.NONE : durable;
+    }
+
+    /** Returns the bytes that the journal retains for the block and its mirror. */
+    public int retainedBytes() {
+        return JournalClient.mirroredBytes(payloadBytes);
     }
 
     /** Returns whether a checkpoint may refer to the block. */

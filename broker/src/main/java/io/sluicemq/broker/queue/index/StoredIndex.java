@@ -290,6 +290,14 @@ public abstract class StoredIndex {
         return best;
     }
 
+    /** Loads and releases the block at a position, if the index has it. The listener may run at once. */
+    public final void rewrite(long position, ResultListener listener) {
+        Predicate<IndexBlock> isTarget = block -> block.position() == position;
+        releaseLoaded(isTarget);
+        new Search(block -> isTarget.test(block) || (block.isDirectory() && block.overlaps(position, position)),
+                (block, _) -> isTarget.test(block), listener).next();
+    }
+
     // ---- compaction
 
     /**

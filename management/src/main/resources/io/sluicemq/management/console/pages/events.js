@@ -16,6 +16,7 @@ const KINDS = {
     limit_reached: 'limit reached',
     resource_alarm: 'resource alarm',
     reloaded: 'configuration',
+    index_restored: 'index restored',
     admin_action: 'operator action',
 };
 

@@ -1,0 +1,213 @@
+package io.sluicemq.broker.engine;
+
+import static io.sluicemq.broker.engine.JournaledTestBroker.persistent;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.sluicemq.api.BrokerError;
+import io.sluicemq.api.admin.Counter;
+import io.sluicemq.api.consumer.ConsumerSpec;
+import io.sluicemq.api.consumer.Delivery;
+import io.sluicemq.api.message.Message;
+import io.sluicemq.api.session.XaId;
+import io.sluicemq.api.session.XaSession;
+import io.sluicemq.broker.engine.JournaledTestBroker.Setup;
+import io.sluicemq.broker.engine.TestBroker.TestClient;
+import io.sluicemq.broker.engine.TestBroker.TestConsumer;
+import io.sluicemq.broker.journal.JournalRecordType;
+import io.sluicemq.broker.queue.index.IndexBlock;
+import io.sluicemq.broker.settings.AddressConfigKeys;
+import io.sluicemq.broker.settings.AddressRule;
+import io.sluicemq.broker.settings.AddressSettings;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.Comparator;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.TimeUnit;
+import java.util.stream.IntStream;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.EnumSource;
+import org.junit.jupiter.params.provider.ValueSource;
+
+/** Damages all index blocks of every kind of queue, whose messages compaction has moved. A leaf has four entries. */
+@Tag("full")
+class IndexDamageTest {
+
+    private static final int COUNT = 160;
+    private static final long HOUR_MILLIS = 3_600_000;
+    private static final Setup SETUP = new Setup(2,
+            JournaledTestBroker.SMALL.withSegmentBytes(32 << 10).withCompaction(0.25, 1 << 30))
+            .withMemory(256 << 10).withAddressSettings(new AddressSettings(
+                    List.of(AddressRule.of("classic").with(AddressConfigKeys.HISTORY_MAX_AGE, Duration.ofDays(1)))));
+
+    /** What finds the damage. */
+    enum Finder {
+        CONSUMER,
+        START,
+        COMPACTION,
+        REPAIR
+    }
+
+    @TempDir
+    private Path directory;
+
+    private JournaledTestBroker broker;
+    private TestClient client;
+    private String sessionQueue;
+
+    private void use(JournaledTestBroker next) {
+        broker = next;
+        client = broker.connect(0);
+    }
+
+    private void pass(long millis) {
+        broker.loops.passTime(TimeUnit.MILLISECONDS.toNanos(millis));
+        broker.settle();
+    }
+
+    private static int delayOf(int number) {
+        return number * 37 % 50;
+    }
+
+    /** Each message lies between those of two other queues, so that two compactions can move it. */
+    private void fill() {
+        use(JournaledTestBroker.open(SETUP));
+        List.of("classic", "scheduled", "committed", "first", "second")
+                .forEach(queue -> client.declaresDurable(queue, Map.of()));
+        client.declaresDurable("priority", Map.of("x-max-priority", 1));
+        client.declaresDurable("last-value", Map.of("x-last-value-key", "header"));
+        client.declaresDurable("stream", Map.of("x-queue-type", "stream"));
+        TestResumableClient device = TestResumableClient.resume(broker, "device");
+        sessionQueue = device.subscribes(TestResumableClient.atLeastOnce("topic"));
+        device.disconnects();
+        TestClient other = broker.connect(1);
+        XaSession xa = client.client.openXa();
+        for (int i = 0; i < COUNT; i++) {
+            String text = Integer.toString(i);
+            List<Message> messages = List.of(persistent("classic", text), persistent("stream", text),
+                    persistent("scheduled", text).notBefore(client.loop.currentTimeMillis() + HOUR_MILLIS + delayOf(i)),
+                    TestBroker.message("", "priority", text, true, i % 2, Message.NO_TTL),
+                    TestBroker.grouped("last-value", text, text, true), TestResumableClient.toTopic("topic", text),
+                    persistent("first", "x".repeat(5000)));
+            TestClient producer = i % 2 == 0 ? client : other;
+            producer.does(() -> messages.forEach(each -> producer.client.producers().publish(each, null)));
+            client.publishes(persistent("second", "x".repeat(i < COUNT / 2 ? 1000 : 1)));
+            XaId id = XaId.parse("1-aa-%02x".formatted(i));
+            client.does(() -> xa.start(id, XaSession.StartMode.NEW, 0, _ -> {}));
+            client.does(() -> xa.publish(id, persistent("committed", text)));
+            client.does(() -> xa.end(id, XaSession.EndMode.SUCCESS, _ -> {}));
+            client.does(() -> xa.commit(id, true, _ -> {}));
+        }
+        use(broker.stopAndReopen()); // pages all messages
+        purgeAndCompact("first");
+        broker.checkpoint();
+        IntStream.range(0, 12).forEach(_ -> pass(1000)); // a mirror follows its block after a delay
+    }
+
+    private void purgeAndCompact(String queue) {
+        client.<Long>asks(reply -> client.client.topology().purgeQueue(queue, reply)).result();
+        client.does(broker.engine.requestedCompaction()::start);
+        IntStream.range(0, 12).forEach(_ -> pass(1000));
+    }
+
+    private List<IndexBlock> topBlocks() {
+        return broker.queues().flatMap(queue -> queue.persistence().storedIndexes().stream())
+                .flatMap(index -> index.references().stream()).toList();
+    }
+
+    private Map<String, Long> sizes() {
+        Map<String, Long> sizes = new HashMap<>();
+        broker.queues().filter(each -> !each.name().equals("second") && !each.name().endsWith(".events"))
+                .forEach(each -> sizes.put(each.name(), each.account().usedMessages()));
+        return sizes;
+    }
+
+    private static List<Delivery> drain(TestClient by, String queue) {
+        TestConsumer consumer = new TestConsumer(by) {
+            @Override
+            public BrokerError checkStream(ConsumerSpec spec, String virtualHost) {
+                return null;
+            }
+        };
+        consumer.onDelivery = (to, delivery) -> {
+            to.port.written(delivery.windowBytes());
+            delivery.settle(Delivery.Outcome.ACCEPTED);
+        };
+        Map<String, Object> arguments = queue.equals("stream") ? Map.of(ConsumerSpec.STREAM_OFFSET, "first") : Map.of();
+        return by.subscribes(new ConsumerSpec(queue, "tag", false, false, false, 10, false, 0, arguments),
+                consumer).deliveries;
+    }
+
+    private static List<String> numbers(Comparator<Integer> order) {
+        return IntStream.range(0, COUNT).boxed().sorted(order).map(Object::toString).toList();
+    }
+
+    private void assertUnchanged() {
+        List<String> ascending = numbers(Comparator.naturalOrder());
+        for (String queue : List.of("classic", "committed", "last-value")) {
+            assertThat(drain(client, queue)).as(queue).noneMatch(Delivery::redelivered).map(TestBroker::text)
+                    .isEqualTo(ascending);
+        }
+        assertThat(drain(client, "priority")).map(TestBroker::text)
+                .isEqualTo(numbers(Comparator.comparingInt(each -> -(each % 2))));
+        assertThat(drain(client, "stream")).allMatch(each -> TestBroker.text(each).equals("" + each.streamOffset()))
+                .hasSize(COUNT);
+        assertThat(drain(TestResumableClient.resume(broker, "device").client, sessionQueue)).map(TestBroker::text)
+                .isEqualTo(ascending);
+        assertThat(client.depth("scheduled")).isZero();
+        pass(2 * HOUR_MILLIS);
+        assertThat(drain(client, "scheduled")).map(TestBroker::text)
+                .isEqualTo(numbers(Comparator.comparingInt(IndexDamageTest::delayOf)));
+    }
+
+    @ParameterizedTest
+    @EnumSource
+    void shouldRestoreEveryBlockFromItsMirror(Finder finder) throws IOException {
+        fill();
+        Map<String, Long> sizes = sizes();
+        assertThat(topBlocks()).anyMatch(IndexBlock::isDirectory);
+        assertThat(broker.queues().filter(each -> !each.persistence().storedIndexes().isEmpty()).count())
+                .as("the queues with blocks, among them a history's streams").isGreaterThanOrEqualTo(8);
+
+        JournalDamage.flipAll(broker.disk, JournalRecordType.INDEX_BLOCK);
+        switch (finder) {
+            case CONSUMER -> {}
+            case START -> use(broker.crashAndReopen());
+            case COMPACTION -> purgeAndCompact("second");
+            case REPAIR -> {
+                broker.store.close();
+                assertThat(JournalDamage.repair(broker.disk, directory)).anyMatch(each -> each.startsWith("RESTORED"))
+                        .allMatch(each -> each.startsWith("RESTORED") || each.startsWith("CORRUPT"));
+                use(broker.crashAndReopen());
+            }
+        }
+
+        assertThat(sizes()).isEqualTo(sizes);
+        assertUnchanged();
+        assertThat(broker.counters().get(Counter.INDEX_BLOCKS_RESTORED) > 0).isEqualTo(finder != Finder.REPAIR);
+    }
+
+    @ParameterizedTest
+    @ValueSource(booleans = {false, true})
+    void shouldReplaceARestoredDirectorySoThatItsMirrorMayFailNext(boolean replicated) {
+        fill();
+        if (replicated) {
+            broker.disk.setReplicated();
+        }
+        List<IndexBlock> damaged = topBlocks().stream().filter(IndexBlock::isDirectory).toList();
+        damaged.forEach(each -> JournalDamage.flipRecord(broker.disk, each.position()));
+
+        use(broker.crashAndReopen());
+
+        assertThat(broker.counters().get(Counter.INDEX_BLOCKS_RESTORED)).isEqualTo(damaged.size());
+        assertThat(topBlocks()).map(IndexBlock::position)
+                .doesNotContainAnyElementsOf(damaged.stream().map(IndexBlock::position).toList());
+        use(broker.crashAndReopen());
+        assertThat(broker.counters().get(Counter.INDEX_BLOCKS_RESTORED)).isZero();
+        assertUnchanged();
+    }
+}
