@@ -20,7 +20,7 @@ import org.jspecify.annotations.Nullable;
  * @param frameMax the maximum frame size in bytes; 0 if unknown
  * @param heartbeatSeconds the negotiated interval; 0 if disabled
  * @param channels the channels or sessions, ordered by number
- * @param waits what the connection waits for, each with its holder; that is empty if only the broker knows it
+ * @param waits the protocol's own waits, each with its holder; that is empty if only the broker knows it
  */
 public record ConnectionDetails(
         String peer,

@@ -1,5 +1,8 @@
 package io.sluicemq.broker.eventloop;
 
+import io.sluicemq.api.session.Wait;
+import io.sluicemq.api.session.WaitReason;
+import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.broker.queue.Queue;
 import io.sluicemq.broker.resource.memory.ResourceAlarmMonitor;
@@ -10,6 +13,7 @@ import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Tracks one loop's publishes that are waiting, in order, until the journal has capacity. Owned by that loop.
@@ -17,10 +21,13 @@ import java.util.Set;
 @LoopOwned
 public final class JournalBackpressure {
 
+    public static final String HOLDER = "the disk of the journal";
+
     /** @param journaled false if it needs no record, and waits only to keep the order of its queues */
     private record WaitingWrite(Runnable write, List<Queue> targets, Object session, boolean journaled) {}
 
     private final ResourceAlarmMonitor alarms;
+    private final SessionWaitCounts waits;
     private final ArrayDeque<WaitingWrite> waiting = new ArrayDeque<>();
 
     /** The number of waiting writes for each queue, by session. */
@@ -30,7 +37,8 @@ public final class JournalBackpressure {
     private final List<Runnable> afterWaitingWrites = new ArrayList<>();
     private boolean stillFull;
 
-    JournalBackpressure(ResourceAlarmMonitor alarms) {
+    JournalBackpressure(Loop loop, ResourceAlarmMonitor alarms) {
+        this.waits = new SessionWaitCounts(loop, WaitReason.JOURNAL_CAPACITY, HOLDER);
         this.alarms = alarms;
     }
 
@@ -47,6 +55,10 @@ public final class JournalBackpressure {
         return !waiting.isEmpty();
     }
 
+    public SessionWaitCounts waits() {
+        return waits;
+    }
+
     /** A full disk may stay full, so only the session's own writes count during a disk alarm. */
     boolean hasWaitingWriteFor(Queue queue, Object session) {
         Map<Object, Integer> sessions = waitingFor.get(queue);
@@ -61,6 +73,7 @@ public final class JournalBackpressure {
     /** Runs {@code write} when the journal may have capacity; it must call {@link #stillFull} if there is none. */
     public void awaitCapacity(Runnable write, List<Queue> targets, Object session, boolean journaled) {
         waiting.addLast(new WaitingWrite(write, targets, session, journaled));
+        waits.begin(session);
         for (Queue target : targets) {
             waitingFor.computeIfAbsent(target, _ -> new HashMap<>(2)).merge(session, 1, Integer::sum);
         }
@@ -125,6 +138,7 @@ public final class JournalBackpressure {
     }
 
     private void onRemoved(WaitingWrite write) {
+        waits.end(write.session);
         for (Queue target : write.targets) {
             waitingFor.computeIfPresent(target, (_, sessions) -> {
                 sessions.computeIfPresent(write.session, (_, count) -> count == 1 ? null : count - 1);

@@ -1,5 +1,6 @@
 package io.sluicemq.broker.eventloop;
 
+import io.sluicemq.api.session.WaitReason;
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.Completion;
 import io.sluicemq.base.Loop;
@@ -29,6 +30,7 @@ public final class LoopStorage {
     private final LoopDiskTracker disk;
     private final LoopBodyStore bodies;
     private final DuplicateIdStore duplicateIds;
+    private final SessionWaitCounts duplicateWaits;
     private final JournalReserve reserve;
     private final LoopMemoryTracker memory;
     private final ResourceAlarmMonitor alarms;
@@ -40,13 +42,15 @@ public final class LoopStorage {
         this.memory = memory;
         this.alarms = memory.alarms();
         this.duplicateIds = duplicateIds;
+        this.duplicateWaits =
+                new SessionWaitCounts(loop, WaitReason.PENDING_REQUESTS, "the original of a duplicate message");
         this.reserve = reserve;
         this.journal = journals.apply(this);
         this.reads = new JournalReadScheduler(journal, memory);
         this.disk = new LoopDiskTracker(loop, queues.all(), journal::limitGrowth, this::onDiskSharesChanged);
         memory.onUsageChanged(disk::onUsageChanged);
         this.bodies = new LoopBodyStore(loop, counters, memory, journal, reads, this::whenDurable);
-        this.journalBackpressure = new JournalBackpressure(alarms);
+        this.journalBackpressure = new JournalBackpressure(loop, alarms);
         this.crossLoop = new CrossLoopBackpressure(loop, loops, journalBackpressure);
     }
 
@@ -80,6 +84,11 @@ public final class LoopStorage {
 
     public DuplicateIdStore duplicateIds() {
         return duplicateIds;
+    }
+
+    /** Returns the waits of the duplicates that are confirmed once their originals are stored. */
+    public SessionWaitCounts duplicateWaits() {
+        return duplicateWaits;
     }
 
     public JournalReserve reserve() {

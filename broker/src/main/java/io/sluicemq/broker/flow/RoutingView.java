@@ -2,11 +2,15 @@ package io.sluicemq.broker.flow;
 
 import io.sluicemq.api.message.Message;
 import io.sluicemq.base.Loop;
+import io.sluicemq.base.resource.Holder;
 import io.sluicemq.base.resource.Resource;
 import io.sluicemq.base.resource.Share;
 import io.sluicemq.broker.eventloop.PublishObserver;
 import io.sluicemq.broker.eventloop.QueueProxy;
+import io.sluicemq.broker.resource.capacity.AddressRateLimits;
 import io.sluicemq.broker.resource.capacity.CapacityAccount;
+import io.sluicemq.broker.resource.capacity.PublishRateLimit;
+import io.sluicemq.broker.resource.disk.TenantDiskAllowance;
 import io.sluicemq.broker.routing.MessageRouter;
 import io.sluicemq.broker.routing.RoutingRules;
 import io.sluicemq.broker.routing.RoutingTable;
@@ -34,6 +38,12 @@ public interface RoutingView {
     CapacityAccount account();
 
     Share share(Resource resource);
+
+    TenantDiskAllowance diskAllowance();
+
+    PublishRateLimit publishRate();
+
+    AddressRateLimits addressRates();
 
     /** Returns the observer of a loop, which only that loop may use. */
     PublishObserver observer(Loop here);

@@ -41,13 +41,12 @@ public final class SessionRateLimits {
     private final AddressRateLimits addresses;
 
     public SessionRateLimits(
-            Loop loop, LoopCounters counters, RoutingView host, AddressRateLimits addresses, PublishRateLimit ofHost,
-            SessionSpec spec) {
+            Loop loop, LoopCounters counters, RoutingView host, SessionSpec spec) {
         this.loop = loop;
         this.counters = counters;
         this.host = host;
-        this.addresses = addresses;
-        this.ofHost = ofHost;
+        this.addresses = host.addressRates();
+        this.ofHost = host.publishRate();
         this.ofUser = new PublishRateLimit("user '" + spec.user().name() + "'", spec.user().usage().publishRate());
         this.listener = spec.listener();
     }

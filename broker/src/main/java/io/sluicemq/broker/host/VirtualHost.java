@@ -179,6 +179,7 @@ public final class VirtualHost implements RoutingView {
         return topicConsumers;
     }
 
+    @Override
     public TenantDiskAllowance diskAllowance() {
         return diskAllowance;
     }
@@ -279,10 +280,12 @@ public final class VirtualHost implements RoutingView {
         return usage;
     }
 
+    @Override
     public PublishRateLimit publishRate() {
         return publishRate;
     }
 
+    @Override
     public AddressRateLimits addressRates() {
         return addressRates;
     }

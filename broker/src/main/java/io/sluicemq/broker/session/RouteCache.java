@@ -13,6 +13,7 @@ import io.sluicemq.base.LoopOwned;
 import io.sluicemq.base.StripedCounter;
 import io.sluicemq.broker.eventloop.QueueProxy;
 import io.sluicemq.broker.eventloop.RoutingResult;
+import io.sluicemq.broker.flow.publish.InputTurns;
 import io.sluicemq.broker.routing.Exchange;
 import io.sluicemq.broker.routing.MatchingLimitException;
 import io.sluicemq.broker.routing.MessageRouter;
@@ -61,10 +62,12 @@ final class RouteCache {
     private final Loop loop;
     private final MessageRouter<QueueProxy> router;
     private final SessionBudget budget;
+    private final InputTurns turns;
     private Entry @Nullable [] slots;
 
-    RouteCache(Loop loop, MessageRouter<QueueProxy> router, SessionBudget budget) {
+    RouteCache(Loop loop, MessageRouter<QueueProxy> router, SessionBudget budget, InputTurns turns) {
         this.loop = loop;
+        this.turns = turns;
         this.budget = budget;
         this.router = router;
     }
@@ -156,7 +159,7 @@ final class RouteCache {
         } catch (MatchingLimitException e) {
             return PublishRefusal.MATCHING_LIMIT;
         } finally {
-            budget.chargeWork(routes.work());
+            turns.chargeWork(routes.work());
             routes.clear();
         }
         if (entry != null && useIndex) {

@@ -14,10 +14,12 @@ import io.sluicemq.api.message.ConnectionIdentity;
 import io.sluicemq.api.message.ConversionStore;
 import io.sluicemq.api.session.Broker.SessionSpec;
 import io.sluicemq.api.session.BrokerSession;
+import io.sluicemq.api.session.BrokerSession.Transaction;
 import io.sluicemq.api.session.ConnectionDetails;
 import io.sluicemq.api.session.ConnectionMemory;
 import io.sluicemq.api.session.OutputHold;
 import io.sluicemq.api.session.SessionListener;
+import io.sluicemq.api.session.WaitReason;
 import io.sluicemq.api.session.XaSession;
 import io.sluicemq.api.topology.AddressOperations;
 import io.sluicemq.api.topology.QueueOperation;
@@ -45,6 +47,7 @@ import io.sluicemq.broker.transaction.LocalTransaction;
 import io.sluicemq.broker.transaction.ServerXaSession;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
+import java.util.EnumMap;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
@@ -190,7 +193,7 @@ public final class ServerSession implements BrokerSession, QueueOwner, UnsentMes
 
     @Override
     public boolean isProducerBlocked() {
-        return producers.isBlocked() || producers.awaitsConsumers();
+        return producers.isBlocked() || producers.flow().awaitsConsumers();
     }
 
     @Override
@@ -262,7 +265,7 @@ public final class ServerSession implements BrokerSession, QueueOwner, UnsentMes
 
     @Override
     public BodyStore bodies() {
-        return context.storage().bodies().forConnection(producers.input(), producers.disk());
+        return context.storage().bodies().forConnection(producers.input(), producers.flow().disk());
     }
 
     @Override
@@ -364,7 +367,7 @@ public final class ServerSession implements BrokerSession, QueueOwner, UnsentMes
         if (loginMonitor != null) {
             loginMonitor.close();
         }
-        producers.alarm().close();
+        producers.flow().alarm().close();
         registry.onClosed(this);
         parts.forEach(HostExtension.SessionPart::close);
         budget.close();
@@ -501,7 +504,23 @@ public final class ServerSession implements BrokerSession, QueueOwner, UnsentMes
                 ? null
                 : new ConnectionView(
                         spec.name(), host.name(), user(), principal().id(), spec.protocol(), spec.product(), clientId,
-                        connectedMillis, consumers.count(), details, SessionWaits.of(this, details.waits()));
+                        connectedMillis, consumers.count(), details, waits(details));
+    }
+
+    /** Returns the first holder for each reason. A protocol reports its own pauses, for most of them without a holder. */
+    private Map<WaitReason, String> waits(ConnectionDetails details) {
+        Map<WaitReason, String> waits = new EnumMap<>(WaitReason.class);
+        producers.flow().waits().forEach(wait -> waits.putIfAbsent(wait.reason(), wait.holder()));
+        details.waits().forEach((reason, holder) -> waits.putIfAbsent(
+                reason, holder.isEmpty() ? producers.flow().holderOf(reason) : holder));
+        for (ConsumerProxy consumer : consumers.snapshot()) {
+            long rate = consumer.queue().limitingDispatchRate();
+            if (rate > 0) {
+                waits.put(WaitReason.DISPATCH_RATE,
+                        "max-dispatch-rate " + rate + " of queue '" + consumer.queue().name() + "'");
+            }
+        }
+        return waits;
     }
 
     @Override

@@ -2,18 +2,16 @@ package io.sluicemq.broker.session;
 
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.consumer.ConsumerSpec;
-import io.sluicemq.api.message.MessageFilter;
 import io.sluicemq.api.session.Broker.SessionSpec;
 import io.sluicemq.api.session.ConnectionMemory;
 import io.sluicemq.base.LoopOwned;
-import io.sluicemq.base.WorkScheduler;
 import io.sluicemq.base.resource.Holder;
 import io.sluicemq.base.resource.Share;
 import io.sluicemq.broker.routing.HeapSizeEstimator;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Charges a session's state to connection memory, and its routing to the loop's matching work.
+ * Charges a session's state to connection memory.
  *
  * <p>The connection is the holder, so one that leaks consumers is refused before the other connections of its
  * application.
@@ -36,9 +34,6 @@ final class SessionBudget implements ConnectionMemory {
     private long usedBytes;
     private long cacheBytes;
     private int cacheBackoff;
-    private long fanOutCost;
-    private boolean yielding;
-    private int yields;
     private boolean closed;
 
     SessionBudget(SessionRegistry registry, SessionSpec spec, Share hostMemory) {
@@ -116,41 +111,6 @@ final class SessionBudget implements ConnectionMemory {
         }
         cacheBytes += bytes;
         return true;
-    }
-
-    /** Pauses the connection's input until its next turn if the loop's slice of matching work is exhausted. */
-    void chargeWork(long cost) {
-        if (cost <= MessageFilter.INLINE_COST || yielding || registry.context().tasks().matching().tryCharge(cost)) {
-            return;
-        }
-        yielding = true;
-        beginYield();
-        registry.context().tasks().matching().defer(cost, () -> {
-            yielding = false;
-            endYield();
-        });
-    }
-
-    /** Pauses the connection's input until the corresponding {@link #endYield}. */
-    void beginYield() {
-        if (yields++ == 0) {
-            spec.listener().onYield(true);
-        }
-    }
-
-    void endYield() {
-        if (--yields == 0) {
-            spec.listener().onYield(false);
-        }
-    }
-
-    /** Charges a publish to several queues, whose work the size of a socket read does not bound. */
-    void chargeFanOut(int queues) {
-        fanOutCost += queues * WorkScheduler.ENQUEUE_COST;
-        if (fanOutCost > MessageFilter.INLINE_COST) {
-            chargeWork(fanOutCost);
-            fanOutCost = 0;
-        }
     }
 
     void close() {

@@ -1,5 +1,12 @@
 package io.sluicemq.broker.session;
 
+import io.sluicemq.api.message.BodyStore;
+import io.sluicemq.broker.resource.disk.ConnectionDiskState;
+import io.sluicemq.broker.flow.publish.PublishBarrier;
+import io.sluicemq.broker.flow.publish.PublishHandler;
+import io.sluicemq.broker.flow.publish.SessionAlarmState;
+import io.sluicemq.broker.flow.SessionRateLimits;
+import io.sluicemq.api.session.WaitReason;
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.Callback;
 import io.sluicemq.api.Completion;
@@ -7,7 +14,6 @@ import io.sluicemq.api.admin.Counter;
 import io.sluicemq.api.consumer.ConsumerOperations.ReplyAddress;
 import io.sluicemq.api.message.AddressScope;
 import io.sluicemq.api.message.ArrivalAddresses;
-import io.sluicemq.api.message.BodyStore;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.message.MessageProperties;
 import io.sluicemq.api.producer.BlockedReason;
@@ -18,8 +24,6 @@ import io.sluicemq.api.producer.ProducerOperations;
 import io.sluicemq.api.producer.PublishRefusal;
 import io.sluicemq.api.producer.PublishResult;
 import io.sluicemq.api.session.Broker.SessionSpec;
-import io.sluicemq.api.session.SessionListener;
-import io.sluicemq.api.session.WaitReason;
 import io.sluicemq.api.topology.AddressOperations;
 import io.sluicemq.api.topology.Ownership;
 import io.sluicemq.api.topology.ServiceNames;
@@ -27,11 +31,9 @@ import io.sluicemq.api.topology.TemporaryNames;
 import io.sluicemq.api.topology.TopologyOperations;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
-import io.sluicemq.base.WorkScheduler;
 import io.sluicemq.base.resource.Resource;
 import io.sluicemq.base.resource.Share;
 import io.sluicemq.broker.eventloop.LoopStorage;
-import io.sluicemq.broker.eventloop.LoopTasks;
 import io.sluicemq.broker.eventloop.PublishObserver;
 import io.sluicemq.broker.eventloop.QueueProxy;
 import io.sluicemq.broker.eventloop.RoutingResult;
@@ -39,17 +41,12 @@ import io.sluicemq.broker.flow.AdmissionController;
 import io.sluicemq.broker.flow.MulticastAccounts;
 import io.sluicemq.broker.flow.PublishDeferrer;
 import io.sluicemq.broker.flow.RouteProbe;
-import io.sluicemq.broker.flow.SessionRateLimits;
 import io.sluicemq.broker.flow.credit.CreditReservation;
 import io.sluicemq.broker.flow.permit.ConnectionPermit;
-import io.sluicemq.broker.flow.publish.PublishBarrier;
-import io.sluicemq.broker.flow.publish.PublishHandler;
-import io.sluicemq.broker.flow.publish.SessionAlarmState;
+import io.sluicemq.broker.flow.publish.SessionFlow;
 import io.sluicemq.broker.host.VirtualHost;
 import io.sluicemq.broker.observe.metrics.LoopMetrics;
-import io.sluicemq.broker.resource.disk.ConnectionDiskState;
 import io.sluicemq.broker.resource.memory.InputBudget;
-import io.sluicemq.broker.resource.memory.LoopMemoryTracker;
 import io.sluicemq.broker.routing.Exchange;
 import io.sluicemq.broker.routing.matching.SlicedEvaluation;
 import io.sluicemq.broker.transaction.LocalTransaction;
@@ -65,32 +62,20 @@ import java.util.Objects;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
-/** Routes a session's messages and applies flow control to its producers and transactions. */
+/** Authorizes and routes a session's messages, and passes them to its {@link SessionFlow}. */
 @LoopOwned
 public final class SessionProducers
-        implements ProducerOperations, CreditReservation.Owner, LocalTransaction.Owner, PublishHandler.Owner,
-        InputBudget.Client, ConnectionPermit.Session {
+        implements ProducerOperations, CreditReservation.Owner, LocalTransaction.Owner, SessionFlow.Owner {
 
-    private static final int CONGESTED_READ_BYTES = 4096;
-
-    private final ConnectionDiskState disk;
     private final ServerSession session;
     private final VirtualHost host;
     private final LoopStorage storage;
-    private final LoopMemoryTracker memory;
     private final LoopMetrics metrics;
     private final SessionRegistry registry;
-    private final SessionBudget budget;
     private final Authorizer authorizer;
     private final RouteCache routeCache;
-    private final WorkScheduler matching;
     private final SessionTransactions transactions;
-    private final AdmissionController admission;
-    private final PublishHandler publisher;
-    private final SessionAlarmState alarm;
-    private final SessionListener listener;
-    private final ConnectionPermit permit;
-    private final InputBudget.Account input;
+    private final SessionFlow flow;
     private final Set<CreditReservation> credits = new LinkedHashSet<>(0);
     private @Nullable ManagementRequests requests;
     private final PublishObserver observer;
@@ -103,36 +88,18 @@ public final class SessionProducers
             Authorizer authorizer) {
         this.session = session;
         this.host = session.host();
-        LoopTasks tasks = registry.context().tasks();
         this.storage = registry.context().storage();
-        this.memory = registry.context().memory();
         this.metrics = registry.context().metrics();
         this.registry = registry;
         this.observer = host.observer(storage.loop());
-        this.budget = budget;
         this.authorizer = authorizer;
-        this.routeCache = new RouteCache(storage.loop(), registry.router(), budget);
-        this.matching = tasks.matching();
-        this.listener = spec.listener();
-        this.permit = new ConnectionPermit(storage.loop(), this, listener, registry.parkingLines());
-        this.input = memory.input().open(session.application(), this);
-        this.admission = new AdmissionController(
-                host, storage.loop(), metrics.counters(), memory, metrics.blockedNanos(), session,
-                false);
-        admission.attach(input, new SessionRateLimits(storage.loop(), metrics.counters(), host, host.addressRates(),
-                host.publishRate(), spec));
-        this.disk = new ConnectionDiskState(storage.disk(), host.diskAllowance(), session.holder(),
-                () -> blockedJournalBytes() + transactions().journalBytes());
+        this.flow = new SessionFlow(this, spec, session, registry.flow());        this.routeCache = new RouteCache(storage.loop(), registry.router(), budget, flow.turns());
         this.transactions =
-                new SessionTransactions(tasks, memory, session.holder(), disk, () -> alarm().refreshLater());
-        this.alarm = new SessionAlarmState(storage, memory, spec, session, this, transactions);
-        this.publisher = new PublishHandler(this, storage, memory, metrics.counters(), registry.spoolReader());
-        storage.disk().add(disk);
-    }
+                new SessionTransactions(registry.context().tasks(), registry.context().memory(), session.holder(), flow.disk(), flow.alarm()::refreshLater);
+            }
 
-    @Override
-    public ConnectionDiskState disk() {
-        return disk;
+    public SessionFlow flow() {
+        return flow;
     }
 
     @Override
@@ -152,7 +119,7 @@ public final class SessionProducers
 
     @Override
     public AdmissionController admission() {
-        return admission;
+        return flow.admission();
     }
 
     @Override
@@ -181,87 +148,22 @@ public final class SessionProducers
 
     @Override
     public ConnectionPermit inputReport() {
-        return permit;
-    }
-
-    @Override
-    public String holderOf(WaitReason reason) {
-        return SessionWaits.holder(session, reason);
-    }
-
-    @Override
-    public SessionAlarmState alarm() {
-        return alarm;
-    }
-
-    public void setBarrier(PublishBarrier barrier) {
-        publisher.setBarrier(barrier);
-    }
-
-    /** Call when the barrier may let a publish proceed. */
-    public void retryBlockedPublishes() {
-        admission.retryBlocked();
-    }
-
-    @Override
-    public void yieldInput(boolean yielding) {
-        if (yielding) {
-            budget.beginYield();
-        } else {
-            budget.endYield();
-        }
-    }
-
-    void refreshAlarm() {
-        admission.retryBlocked();
-        alarm.refresh();
-        publisher.spool().onAlarmChanged();
-    }
-
-    @Override
-    public boolean canParkOnDisk(long bodyBytes) {
-        return publisher.spool().hasCapacity(Math.max(bodyBytes, BodyStore.THRESHOLD_BYTES));
-    }
-
-    @Override
-    public boolean isDiskAllowanceLow() {
-        return publisher.spool().isAllowanceLow();
-    }
-
-    @Override
-    public long transactionBytes() {
-        return transactions.memoryBytes();
-    }
-
-    @Override
-    public boolean transactionsExceedShare() {
-        return transactions.exceedsMemoryShare()
-                || (memory.alarms().blocksAllProducers() && transactionBytes() > inputShareBytes(false));
+        return flow.permit();
     }
 
     @Override
     public @Nullable BlockedReason blockCommit(RoutingResult route, boolean persistent) {
-        return alarm.block(route, persistent);
+        return flow.alarm().block(route, persistent);
     }
 
     @Override
     public boolean isResourceAlarmActive() {
-        return memory.alarms().isActive();
-    }
-
-    @Override
-    public boolean isUnderAlarm(String exchange, String routingKey, boolean persistent) {
-        return alarm.limitsInput(routeOfAddress(exchange, routingKey), persistent);
-    }
-
-    @Override
-    public boolean isLatestPublishUnderAlarm() {
-        return alarm.limitsLatestPublish();
+        return flow.isResourceAlarmActive();
     }
 
     @Override
     public boolean isBlockedByAlarm(RoutingResult route) {
-        return alarm.limitsCredit(route);
+        return flow.alarm().limitsCredit(route);
     }
 
     @Override
@@ -337,7 +239,7 @@ public final class SessionProducers
                     completion.succeed(storage.loop());
                 }
             } else {
-                publisher.onDropped(message.historyId(), completion);
+                flow.publisher().onDropped(message.historyId(), completion);
             }
         });
     }
@@ -355,7 +257,7 @@ public final class SessionProducers
             message.retainedBy(session.principal().id());
         }
         reportRoute(message, route);
-        publisher.publish(message, route, MulticastAccounts.of(host, message), completion, producer);
+        flow.publisher().publish(message, route, MulticastAccounts.of(host, message), completion, producer);
     }
 
     @Override
@@ -393,9 +295,10 @@ public final class SessionProducers
 
     @Override
     public void deferBlockedPublishes(Duration delay) {
-        admission.deferWith(new PublishDeferrer(admission, delay.toNanos(), name -> host.table().queue(name),
-                (queue, done) -> session.topology().declareAuthorized(
-                        queue, Ownership.INTERNAL, null, Callback.of(_ -> done.run(), _ -> done.run()))));
+        flow.admission()
+                .deferWith(new PublishDeferrer(flow.admission(), delay.toNanos(), name -> host.table().queue(name),
+                        (queue, done) -> session.topology().declareAuthorized(
+                                queue, Ownership.INTERNAL, null, Callback.of(_ -> done.run(), _ -> done.run()))));
     }
 
     @Override
@@ -426,7 +329,7 @@ public final class SessionProducers
 
     @Override
     public PublishResult route(Message message) {
-        RoutingResult ordinary = host.rules().diverts().isEmpty() && !publisher.hasPendingRoutes()
+        RoutingResult ordinary = host.rules().diverts().isEmpty() && !flow.publisher().hasPendingRoutes()
                 ? routeCache.findOrdinary(host.table(), host.rules(), message, authorizer)
                 : null;
         return ordinary == null ? findRoute(message) : completeRoute(message, ordinary);
@@ -468,7 +371,7 @@ public final class SessionProducers
             return completeRoute(message,
                     route.isSelective() ? route.forMessage(properties, session.clientId()) : route);
         }
-        return publisher.awaitRoute(message, List.of(new SlicedEvaluation(properties, route.selectors())), matching,
+        return flow.publisher().awaitRoute(message, List.of(new SlicedEvaluation(properties, route.selectors())),
                 () -> completeRoute(message, route.forMessage(properties, session.clientId())
                         .plus(host.lateSubscribers(message, route.targets()))));
     }
@@ -476,10 +379,10 @@ public final class SessionProducers
     /** Charges the selectors of a message, or returns false. An operator's request needs the result at once. */
     private boolean tryEvaluateNow(long cost) {
         boolean mayWait = !isAdmin() || session.isDetached();
-        if (publisher.hasPendingRoutes() || (cost > SlicedEvaluation.MAX_IMMEDIATE_COST && mayWait)) {
+        if (flow.publisher().hasPendingRoutes() || (cost > SlicedEvaluation.MAX_IMMEDIATE_COST && mayWait)) {
             return false;
         }
-        budget.chargeWork(cost);
+        flow.turns().chargeWork(cost);
         return true;
     }
 
@@ -488,7 +391,7 @@ public final class SessionProducers
             message.makeDurable();
         }
         if (route.size() > 0 && message.duplicateId() != null) {
-            publisher.duplicates().scope(message, route, session.user());
+            flow.publisher().duplicates().scope(message, route, session.user());
         }
         if (route.size() == 0 && countsUnrouted) {
             hadUnrouted = true;
@@ -497,9 +400,9 @@ public final class SessionProducers
             metrics.unroutedProducers().onRouted(host.name(), session, message);
         }
         if (route.size() > 1) {
-            budget.chargeFanOut(route.size());
+            flow.turns().chargeFanOut(route.size());
         }
-        alarm.onPublish(route, message.durable());
+        flow.alarm().onPublish(route, message.durable());
         return route;
     }
 
@@ -527,7 +430,7 @@ public final class SessionProducers
         }
         List<SlicedEvaluation> evaluations = new ArrayList<>();
         routes.forEach((properties, route) -> evaluations.add(new SlicedEvaluation(properties, route.selectors())));
-        return publisher.awaitRoute(copies.getFirst(), evaluations, matching, () -> union(copies.getFirst(), routes));
+        return flow.publisher().awaitRoute(copies.getFirst(), evaluations, () -> union(copies.getFirst(), routes));
     }
 
     private RoutingResult union(Message message, Map<MessageProperties, RoutingResult> routesOfCopies) {
@@ -558,8 +461,8 @@ public final class SessionProducers
         return lookUp(example, true);
     }
 
-    /** Returns the queues of an exchange and a key, whatever their selectors are. */
-    RoutingResult routeOfAddress(String exchange, String routingKey) {
+    @Override
+    public RoutingResult routeOfAddress(String exchange, String routingKey) {
         return lookUp(RouteProbe.of(exchange, routingKey), false);
     }
 
@@ -604,65 +507,13 @@ public final class SessionProducers
     }
 
     @Override
-    public boolean congested(Runnable resume) {
-        return publisher.spool().congested(resume) || storage.crossLoop().congested(resume);
-    }
-
-    public boolean hasPendingRoutes() {
-        return publisher.hasPendingRoutes();
-    }
-
-    long blockedJournalBytes() {
-        return publisher.spool().journalBytes();
-    }
-
-    boolean awaitsJournal() {
-        return publisher.spool().awaitsJournal();
-    }
-
-    @Override
     public void addBufferedBytes(long deltaBytes) {
-        alarm.addBufferedBytes(deltaBytes);
-        input.adjust(deltaBytes);
-        memory.adjust(deltaBytes);
+        flow.addBufferedBytes(deltaBytes);
     }
 
     @Override
     public InputBudget.Account input() {
-        return input;
-    }
-
-    @Override
-    public void checkInput() {
-        input.check();
-    }
-
-    @Override
-    public int maxReadBytes() {
-        // Each connection learns of congestion only from its own read, and there may be thousands in one iteration.
-        return storage.crossLoop().isCongested() ? CONGESTED_READ_BYTES : input.maxReadBytes();
-    }
-
-    @Override
-    public void spill() {
-        listener.spillInput();
-        publisher.spool().write();
-        transactions.pageOutAll();
-    }
-
-    @Override
-    public void onInputWait(boolean waiting) {
-        permit.onInputWait(waiting);
-    }
-
-    @Override
-    public boolean awaitsConsumers() {
-        return admission.hasBlockedProducers();
-    }
-
-    @Override
-    public long inputShareBytes(boolean spooling) {
-        return memory.inputShareBytes(spooling, alarm.isBlocked());
+        return flow.input();
     }
 
     @Override
@@ -672,12 +523,12 @@ public final class SessionProducers
 
     @Override
     public boolean isBlocked() {
-        return alarm.isBlocked();
+        return flow.alarm().isBlocked();
     }
 
     @Override
     public void onCommitAwaitsJournal(RoutingResult route) {
-        alarm.onPublish(route, false);
+        flow.alarm().onPublish(route, false);
     }
 
     @Override
@@ -695,17 +546,17 @@ public final class SessionProducers
             boolean onCredit) {
         metrics.counters().increment(Counter.PUBLISHED);
         producer.onRouted(route.size());
-        alarm.onPublish(route, message.durable());
+        flow.alarm().onPublish(route, message.durable());
         reportRoute(message, route);
-        publisher.publishFromLink(message, route, multicast, completion, producer, onCredit);
+        flow.publisher().publishFromLink(message, route, multicast, completion, producer, onCredit);
     }
 
     @Override
     public void abortBlockedPublishes() {
         storage.loop().assertCurrent();
-        permit.close();
+        flow.permit().close();
         List.copyOf(credits).forEach(CreditReservation::close);
-        int dropped = admission.close();
+        int dropped = flow.admission().close();
         if (dropped > 0) {
             registry.logDropped(session, dropped);
         }
@@ -713,11 +564,9 @@ public final class SessionProducers
 
     /** Releases the buffered bytes and drops what is blocked. */
     void close() {
-        addBufferedBytes(-alarm.bufferedBytes());
+        addBufferedBytes(-flow.alarm().bufferedBytes());
         abortBlockedPublishes();
-        publisher.close();
-        input.close();
-        storage.disk().remove(disk);
+        flow.close();
         if (requests != null) {
             requests.chargeIfClosed();
         }

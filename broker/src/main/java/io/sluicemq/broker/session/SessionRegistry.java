@@ -21,6 +21,7 @@ import io.sluicemq.broker.eventloop.CrossLoopCallback;
 import io.sluicemq.broker.eventloop.LoopContext;
 import io.sluicemq.broker.eventloop.QueueProxy;
 import io.sluicemq.broker.flow.credit.CreditRegistry;
+import io.sluicemq.broker.flow.publish.SessionFlow;
 import io.sluicemq.broker.flow.publish.SpoolReader;
 import io.sluicemq.broker.host.VirtualHost;
 import io.sluicemq.broker.resource.memory.LargestHolders;
@@ -52,16 +53,16 @@ public final class SessionRegistry {
     /** The registries of all loops, by loop index. */
     private final SessionRegistry[] peers;
 
-    private final SpoolReader spoolReader;
+    private final SessionFlow.Shared flow;
     private @Nullable Function<ServerSession, ManagementRequests> management;
     private final CreditRegistry credits;
     private final LogRateLimiter droppedLines = new LogRateLimiter(TimeUnit.SECONDS.toNanos(30));
-    private final LogRateLimiter parkingLines = new LogRateLimiter(TimeUnit.SECONDS.toNanos(10));
 
     public SessionRegistry(
             LoopContext context, CreditRegistry credits, SessionRegistry[] peers) {
         this.context = context;
-        this.spoolReader = new SpoolReader(context.storage());
+        this.flow = new SessionFlow.Shared(context.tasks(), context.storage(), context.memory(), context.metrics(),
+                new SpoolReader(context.storage()), new LogRateLimiter(TimeUnit.SECONDS.toNanos(10)));
         this.credits = credits;
         this.peers = peers;
         context.alarms().listener(this::refreshAlarms);
@@ -84,12 +85,8 @@ public final class SessionRegistry {
         return peers;
     }
 
-    LogRateLimiter parkingLines() {
-        return parkingLines;
-    }
-
-    SpoolReader spoolReader() {
-        return spoolReader;
+    SessionFlow.Shared flow() {
+        return flow;
     }
 
     @Nullable
@@ -100,14 +97,15 @@ public final class SessionRegistry {
     private void sampleMemory(ObjLongConsumer<Holder> usage) {
         for (ServerSession session : sessions) {
             SessionProducers producers = session.producers();
-            usage.accept(session.holder(), producers.alarm().bufferedBytes() + producers.transactions().memoryBytes());
+            usage.accept(session.holder(),
+                    producers.flow().alarm().bufferedBytes() + producers.transactions().memoryBytes());
         }
     }
 
     private void addMemoryHolders(LargestHolders largest) {
         for (ServerSession session : sessions) {
             largest.add(
-                    session.virtualHost(), session.producers().alarm().bufferedBytes(),
+                    session.virtualHost(), session.producers().flow().alarm().bufferedBytes(),
                     () -> "connection " + session.label(), () -> "incomplete or blocked input");
             addTransactions(largest, session, session.producers().transactions().memoryBytes());
         }
@@ -117,9 +115,10 @@ public final class SessionRegistry {
         for (ServerSession session : sessions) {
             SessionProducers producers = session.producers();
             addTransactions(largest, session, producers.transactions().journalBytes());
-            largest.add(session.virtualHost(), producers.disk().uploadedBytes(),
+            largest.add(session.virtualHost(), producers.flow().disk().uploadedBytes(),
                     () -> "connection " + session.label(), () -> "incomplete messages");
-            largest.add(session.virtualHost(), producers.blockedJournalBytes(), () -> "connection " + session.label(),
+            largest.add(session.virtualHost(), producers.flow().spool().journalBytes(),
+                    () -> "connection " + session.label(),
                     () -> "blocked publishes");
         }
     }
@@ -212,7 +211,7 @@ public final class SessionRegistry {
         session.onOpened();
         callback.onSuccess(session);
         budget.onOpened();
-        session.producers().alarm().refresh();
+        session.producers().flow().alarm().refresh();
         session.accessChanged(); // permissions may have changed while the client ID was acquired
     }
 
@@ -222,7 +221,7 @@ public final class SessionRegistry {
 
     private void refreshAlarms() {
         for (ServerSession session : sessions.toArray(ServerSession[]::new)) {
-            session.producers().refreshAlarm();
+            session.producers().flow().onAlarmsChanged();
         }
         credits.resourcesRecovered();
     }

@@ -105,7 +105,8 @@ final class CommitTask implements Runnable {
         }
         if (storage.journalBackpressure().hasWaitingWrites()
                 && all.stream()
-                        .anyMatch(each -> each.route().mustWaitForJournal(storage.journalBackpressure(), session,
+                        .anyMatch(each -> each.route().mustWaitForJournal(storage.journalBackpressure(),
+                                session.admission(),
                                 each.durable()))) {
             awaitJournal();
         } else if (append()) {
@@ -134,7 +135,7 @@ final class CommitTask implements Runnable {
     private void awaitJournal() {
         storage.journalBackpressure().awaitCapacity(this,
                 request.batches().keySet().stream().map(QueueProxy::queue).toList(),
-                session, true);
+                session.admission(), true);
         request.buffer().onAbort(this::abort);
         request.transaction().notifyBlocked(storage.loop());
         // Records the route for the alarms, whose timeout aborts a commit that waits for its own journal space.

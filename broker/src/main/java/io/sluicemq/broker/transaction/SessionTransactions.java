@@ -5,7 +5,7 @@ import io.sluicemq.base.resource.Holder;
 import io.sluicemq.base.resource.Resource;
 import io.sluicemq.broker.eventloop.LoopTasks;
 import io.sluicemq.broker.eventloop.SlicedTask;
-import io.sluicemq.broker.flow.publish.SessionAlarmState;
+import io.sluicemq.broker.flow.publish.SessionFlow;
 import io.sluicemq.broker.resource.disk.ConnectionDiskState;
 import io.sluicemq.broker.resource.memory.LoopMemoryTracker;
 import java.util.LinkedHashSet;
@@ -15,7 +15,7 @@ import org.jspecify.annotations.Nullable;
 
 /** The memory and journal space that one session's uncommitted messages hold. Owned by the session's loop. */
 @LoopOwned
-public final class SessionTransactions implements SessionAlarmState.Transactions {
+public final class SessionTransactions implements SessionFlow.Transactions {
 
     private final ConnectionDiskState disk;
     private final LoopTasks tasks;
@@ -74,11 +74,13 @@ public final class SessionTransactions implements SessionAlarmState.Transactions
         return buffers.size();
     }
 
+    @Override
     public long memoryBytes() {
         return memoryBytes;
     }
 
     /** Returns the size of the uncommitted messages in the journal. */
+    @Override
     public long journalBytes() {
         return buffers.isEmpty() ? 0 : buffers.stream().mapToLong(TransactionBuffer::journalBytes).sum();
     }
@@ -97,6 +99,7 @@ public final class SessionTransactions implements SessionAlarmState.Transactions
     }
 
     /** Pages out every uncommitted message, because memory for input is short. */
+    @Override
     public void pageOutAll() {
         List.copyOf(buffers).forEach(buffer -> buffer.pageOutAbove(0));
     }

@@ -196,7 +196,7 @@ final class TransactionBuffer {
         if (!awaitingJournal && pageableBytes > residentBytes && !pageOut()) {
             // A waiting write pauses the producer until the journal has caught up.
             awaitingJournal = true;
-            storage.journalBackpressure().awaitCapacity(this::retryPageOut, List.of(), session, true);
+            storage.journalBackpressure().awaitCapacity(this::retryPageOut, List.of(), session.admission(), true);
         }
         updateInput();
     }

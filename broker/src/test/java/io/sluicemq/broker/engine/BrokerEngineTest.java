@@ -346,11 +346,11 @@ class BrokerEngineTest {
             for (int i = 0; i < 10; i++) {
                 names.forEach(name -> producer.client.producers().publish(message("", name, large), null));
             }
-            congested[0] = producer.producers().congested(() -> resumed[0] = true);
+            congested[0] = producer.producers().flow().congestion(() -> resumed[0] = true) != null;
         });
         assertThat(congested[0]).isTrue();
         assertThat(resumed[0]).isTrue();
-        producer.does(() -> congested[0] = producer.producers().congested(() -> {}));
+        producer.does(() -> congested[0] = producer.producers().flow().congestion(() -> {}) != null);
         assertThat(congested[0]).isFalse();
     }
 
@@ -366,7 +366,7 @@ class BrokerEngineTest {
         }
         assertThat(client.lowCalls).isEqualTo(1);
         TestClient late = small.connect(0);
-        late.does(() -> late.producers().isUnderAlarm("", "q", false));
+        late.does(() -> late.producers().flow().isUnderAlarm("", "q", false));
         assertThat(late.lowCalls).isEqualTo(1);
         assertThat(client.<Long>asks(reply -> client.client.topology().purgeQueue("q", reply)).result())
                 .isEqualTo(6);

@@ -32,7 +32,7 @@ class FanOutWorkTest {
 
         client.does(() -> {
             publish(200);
-            congested[0] = client.producers().congested(() -> {});
+            congested[0] = client.producers().flow().congestion(() -> {}) != null;
         });
 
         assertThat(congested[0]).isTrue();

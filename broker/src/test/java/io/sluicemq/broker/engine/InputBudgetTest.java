@@ -45,10 +45,10 @@ class InputBudgetTest {
 
         void read() {
             client.does(() -> {
-                int bytes = Math.min(FRAME - heldBytes, Math.min(64 << 10, client.producers().maxReadBytes()));
+                int bytes = Math.min(FRAME - heldBytes, Math.min(64 << 10, client.producers().flow().maxReadBytes()));
                 hold(heldBytes + bytes == FRAME ? 0 : heldBytes + bytes);
                 frames += heldBytes == 0 ? 1 : 0;
-                client.producers().checkInput();
+                client.producers().flow().checkInput();
             });
         }
 
@@ -117,7 +117,7 @@ class InputBudgetTest {
         Upload small = new Upload("/");
         small.client.does(() -> {
             small.hold(1000);
-            small.client.producers().checkInput();
+            small.client.producers().flow().checkInput();
         });
         assertThat(small.client.awaitsInputMemory).isFalse();
     }

@@ -58,12 +58,12 @@ class JournalBackpressureTest {
         assertThat(broker.engine.context(0).storage().journalBackpressure().hasWaitingWrites()).isTrue();
         boolean[] congested = new boolean[1];
         int[] resumed = new int[1];
-        producer.does(() -> congested[0] = producer.producers().congested(() -> resumed[0]++));
+        producer.does(() -> congested[0] = producer.producers().flow().congestion(() -> resumed[0]++) != null);
         assertThat(congested[0]).isTrue();
         assertThat(resumed[0]).isZero();
         broker.resumeDisk();
         assertThat(resumed[0]).isEqualTo(1);
-        producer.does(() -> congested[0] = producer.producers().congested(() -> {}));
+        producer.does(() -> congested[0] = producer.producers().flow().congestion(() -> {}) != null);
         assertThat(congested[0]).isFalse();
         assertThat(answers).allMatch(answer -> answer.done && answer.error == null);
         assertThat(taker.consumes("q", 0).texts()).isEqualTo(numbered("m", 100));
@@ -193,7 +193,7 @@ class JournalBackpressureTest {
         assertThat(waiting.done).isFalse();
         // A producer blocked by the alarm is not also reported as congested.
         boolean[] congested = new boolean[1];
-        producer.does(() -> congested[0] = producer.producers().congested(() -> {}));
+        producer.does(() -> congested[0] = producer.producers().flow().congestion(() -> {}) != null);
         assertThat(congested[0]).isFalse();
         assertThat(producer.publishesConfirmed(message("", "amq.none", "unroutable")).done).isTrue();
 

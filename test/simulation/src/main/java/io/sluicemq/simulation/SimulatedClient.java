@@ -271,7 +271,7 @@ final class SimulatedClient implements SessionListener {
     }
 
     private void publish(SimulatedDestination target, SimulatedProducer channel) {
-        if (low && random.nextInt(20) > 0 || ((SessionProducers) client.producers()).congested(() -> {})
+        if (low && random.nextInt(20) > 0 || ((SessionProducers) client.producers()).flow().congestion(() -> {}) != null
                 || channels.isFull(channel)) {
             return;
         }

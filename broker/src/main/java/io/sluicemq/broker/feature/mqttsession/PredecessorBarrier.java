@@ -7,10 +7,10 @@ import io.sluicemq.api.producer.UncooperativeProducerAction;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.broker.eventloop.QueueProxy;
+import io.sluicemq.broker.flow.AdmissionController;
 import io.sluicemq.broker.flow.publish.PublishBarrier;
 import io.sluicemq.broker.host.VirtualHost;
 import io.sluicemq.broker.session.ServerSession;
-import io.sluicemq.broker.session.SessionProducers;
 import io.sluicemq.broker.settings.DeferralQueue;
 import io.vavr.collection.Map;
 import java.util.HashSet;
@@ -32,7 +32,7 @@ final class PredecessorBarrier implements PublishBarrier {
 
     private final VirtualHost host;
     private final Loop loop;
-    private final SessionProducers producers;
+    private final AdmissionController admission;
     /** The deferral queues that the session waits for, with their listeners. */
     private final LinkedHashMap<QueueProxy, Runnable> awaited = new LinkedHashMap<>(0);
     /** The deferral queues that have been empty since the session opened. */
@@ -42,7 +42,7 @@ final class PredecessorBarrier implements PublishBarrier {
     private PredecessorBarrier(ServerSession session, Map<String, Integer> pendingWills) {
         this.host = session.host();
         this.loop = session.loop();
-        this.producers = session.producers();
+        this.admission = session.producers().admission();
         this.pendingWills = pendingWills;
     }
 
@@ -56,13 +56,13 @@ final class PredecessorBarrier implements PublishBarrier {
             return null;
         }
         PredecessorBarrier barrier = new PredecessorBarrier(session, pendingWills);
-        session.producers().setBarrier(barrier);
+        session.producers().flow().publisher().setBarrier(barrier);
         return barrier;
     }
 
     void onWillsChanged(Map<String, Integer> remaining) {
         pendingWills = remaining;
-        producers.retryBlockedPublishes();
+        admission.retryBlocked();
     }
 
     @Override
@@ -98,7 +98,7 @@ final class PredecessorBarrier implements PublishBarrier {
         awaited.remove(proxy);
         drained.removeIf(each -> each.queue().isRemoved());
         drained.add(proxy);
-        producers.retryBlockedPublishes();
+        admission.retryBlocked();
     }
 
     @Override

@@ -81,7 +81,7 @@ final class WillPublisher extends Producer implements ServerSession.AdminListene
             session.context().counters().increment(Counter.DROPPED_WILLS);
         }
         completion.seal();
-        if ((parkedMessages() == 0 && !session.producers().hasPendingRoutes())
+        if ((parkedMessages() == 0 && !session.producers().flow().publisher().hasPendingRoutes())
                 || session.connectionMemory().reserve((long) SESSION_BYTES + will.memoryBytes()) != null) {
             close();
         }

@@ -27,12 +27,15 @@ public final class DuplicateDetector {
     private final LoopStorage storage;
     private final LoopCounters counters;
     private final String virtualHost;
+    private final Object session;
 
     private int virtualHostHash;
     private @Nullable String lastAddress;
     private long lastAddressHash;
 
-    public DuplicateDetector(LoopStorage storage, LoopCounters counters, String virtualHost) {
+    /** @param session identifies the session in {@link LoopStorage#duplicateWaits} */
+    public DuplicateDetector(LoopStorage storage, LoopCounters counters, String virtualHost, Object session) {
+        this.session = session;
         this.storage = storage;
         this.counters = counters;
         this.virtualHost = virtualHost;
@@ -91,9 +94,11 @@ public final class DuplicateDetector {
             }
         }
         if (completion != null) {
-            var _ = original.thenAccept(
-                    stored -> storage.loop()
-                            .execute(() -> completion.finish(storage.loop(), stored ? null : originalRejected())));
+            storage.duplicateWaits().begin(session);
+            var _ = original.thenAccept(stored -> storage.loop().execute(() -> {
+                storage.duplicateWaits().end(session);
+                completion.finish(storage.loop(), stored ? null : originalRejected());
+            }));
         }
         return null;
     }

@@ -57,8 +57,9 @@ public final class ConnectionPermit implements Permit, InputReport {
         /** Applies the budget for input, which may call {@link ConnectionPermit#onInputWait}. */
         void checkInput();
 
-        /** Returns whether the event loops or the journal are behind. If so, {@code resume} runs once afterwards. */
-        boolean congested(Runnable resume);
+        /** Returns null unless the event loops or the journal are behind. If so, {@code resume} runs once afterwards. */
+        @Nullable
+        WaitReason congestion(Runnable resume);
 
         boolean isResourceAlarmActive();
 
@@ -102,7 +103,7 @@ public final class ConnectionPermit implements Permit, InputReport {
     private final SessionListener listener;
     private final LogRateLimiter logLimiter;
     private final ChannelStopPolicy stops;
-    private final Runnable caughtUp = () -> setPaused(WaitReason.CONGESTION, false);
+    private final Runnable caughtUp = this::onCaughtUp;
     /** The reasons for which reading pauses, each with the time at which it began. */
     private final Map<WaitReason, Long> pauses = new LinkedHashMap<>(0);
     /** The producers whose parked publishes count as {@link #parkedBytes}. */
@@ -133,6 +134,7 @@ public final class ConnectionPermit implements Permit, InputReport {
     /** The condition under which reading stays paused for the alarm; null if it is not. */
     private @Nullable BooleanSupplier alarmPause;
     private @Nullable String fullJournal;
+    private @Nullable WaitReason congestion;
     private int throttledProducers;
     private long throttledSinceNanos;
     private boolean hasPublished;
@@ -228,12 +230,19 @@ public final class ConnectionPermit implements Permit, InputReport {
 
     @Override
     public void onBatchProcessed() {
-        if (publishedSinceCheck && !pauses.containsKey(WaitReason.CONGESTION)) {
+        if (publishedSinceCheck && congestion == null) {
             publishedSinceCheck = false;
-            if (session.congested(caughtUp)) {
-                setPaused(WaitReason.CONGESTION, true);
+            congestion = session.congestion(caughtUp);
+            if (congestion != null) {
+                setPaused(congestion, true);
             }
         }
+    }
+
+    private void onCaughtUp() {
+        WaitReason ended = requireNonNull(congestion);
+        congestion = null;
+        setPaused(ended, false);
     }
 
     @Override

@@ -1,5 +1,11 @@
 package io.sluicemq.broker.flow.publish;
 
+import io.sluicemq.broker.resource.disk.ConnectionDiskState;
+import io.sluicemq.broker.flow.permit.ConnectionPermit;
+import io.sluicemq.broker.resource.memory.InputBudget;
+import io.sluicemq.base.resource.Resource;
+import io.sluicemq.broker.flow.RoutingView;
+import io.sluicemq.base.resource.Share;
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.Completion;
 import io.sluicemq.api.admin.Counter;
@@ -9,22 +15,15 @@ import io.sluicemq.api.producer.BlockedReason;
 import io.sluicemq.api.producer.PendingPublishResult;
 import io.sluicemq.api.producer.Producer;
 import io.sluicemq.base.LoopOwned;
-import io.sluicemq.base.WorkScheduler;
-import io.sluicemq.base.resource.Resource;
-import io.sluicemq.base.resource.Share;
 import io.sluicemq.broker.eventloop.LoopStorage;
 import io.sluicemq.broker.eventloop.RoutingResult;
 import io.sluicemq.broker.flow.AdmissionController;
 import io.sluicemq.broker.flow.MulticastAccounts;
 import io.sluicemq.broker.flow.PublishDeferrer;
-import io.sluicemq.broker.flow.RoutingView;
 import io.sluicemq.broker.flow.credit.CreditReservation;
 import io.sluicemq.broker.flow.duplicate.DuplicateDetector;
-import io.sluicemq.broker.flow.permit.ConnectionPermit;
 import io.sluicemq.broker.observe.metrics.LoopCounters;
 import io.sluicemq.broker.resource.container.PublisherCharges;
-import io.sluicemq.broker.resource.disk.ConnectionDiskState;
-import io.sluicemq.broker.resource.memory.InputBudget;
 import io.sluicemq.broker.resource.memory.LoopMemoryTracker;
 import io.sluicemq.broker.routing.matching.SlicedEvaluation;
 import java.util.List;
@@ -42,48 +41,23 @@ public final class PublishHandler {
     private static final String CLOSED_WHILE_BLOCKED = "connection closed while the publish was blocked";
     private static final boolean[] ONE_RESERVED = {true};
 
-    /** The session whose publishes these are. */
-    public interface Owner {
-        RoutingView host();
-
-        AdmissionController admission();
-
-        SessionAlarmState alarm();
-
-        ConnectionPermit inputReport();
-
-        ConnectionDiskState disk();
-
-        InputBudget.Account input();
-
-        Share share(Resource resource);
-
-        /** Returns the session's share of the budget for input, which is larger while it spools its publishes. */
-        long inputShareBytes(boolean spooling);
-
-        /** Pauses (true) or resumes the connection's input while the broker works on a message. Calls may nest. */
-        void yieldInput(boolean yielding);
-    }
-
-    private final Owner session;
+    private final SessionFlow session;
     private final LoopStorage storage;
     private final LoopMemoryTracker memory;
     private final LoopCounters counters;
     private final AdmissionController admission;
     private final PublishWriter writer;
-    private final PublishSpool spool;
     private @Nullable PublishBarrier barrier;
     private int unrouted;
 
-    public PublishHandler(
-            Owner session, LoopStorage storage, LoopMemoryTracker memory, LoopCounters counters, SpoolReader reader) {
+    PublishHandler(
+            SessionFlow session, LoopStorage storage, LoopMemoryTracker memory, LoopCounters counters) {
         this.session = session;
         this.storage = storage;
         this.memory = memory;
         this.counters = counters;
         this.admission = session.admission();
         this.writer = new PublishWriter(session, storage, memory, counters);
-        this.spool = new PublishSpool(session, storage, memory, counters, reader);
     }
 
     /**
@@ -168,14 +142,14 @@ public final class PublishHandler {
             Message message, RoutingResult route, @Nullable MulticastAccounts multicast, Producer producer) {
         BrokerError error =
                 route.publisherCharges() instanceof PublisherCharges charges ? charges.checkCapacity(message) : null;
-        if (error == null && producer.parkedMessages() > 0 && session.inputReport().exceedsParkingLimit(producer)
+        if (error == null && producer.parkedMessages() > 0 && session.permit().exceedsParkingLimit(producer)
                 && mustFollow(message, route, multicast, producer) && !route.prefersPause()) {
-            error = session.inputReport().refuseParking(producer);
+            error = session.permit().refuseParking(producer);
         }
         if (error != null) {
             counters.increment(Counter.REFUSED_BY_POLICY);
         } else if (producer.blockedReason() instanceof BlockedReason reason
-                && session.inputReport().dropsIfBlocked(producer, message)
+                && session.permit().dropsIfBlocked(producer, message)
                 && (isHeldBack(message, route, producer) || mustFollow(message, route, multicast, producer))) {
             counters.increment(Counter.DROPPED_WHILE_BLOCKED);
             return new BrokerError.AddressFull(message.address(), session.host().name(), reason.limit());
@@ -253,9 +227,9 @@ public final class PublishHandler {
      *
      * @param result computes the route once the evaluations have ended
      */
-    public PendingPublishResult awaitRoute(Message message, List<SlicedEvaluation> evaluations, WorkScheduler scheduler,
+    public PendingPublishResult awaitRoute(Message message, List<SlicedEvaluation> evaluations,
             Supplier<RoutingResult> result) {
-        RouteRequest request = new RouteRequest(this, message, evaluations, scheduler, result);
+        RouteRequest request = new RouteRequest(this, message, evaluations, result);
         unrouted++;
         admission.submit(request, RouteRequest.SCOPE);
         return request;
@@ -272,11 +246,11 @@ public final class PublishHandler {
 
     /** Pauses the connection's input, so that only what its protocol has already processed lines up behind a message. */
     void beginWork() {
-        session.yieldInput(true);
+        session.turns().pause();
     }
 
     void endWork() {
-        storage.loop().execute(() -> session.yieldInput(false)); // a closing protocol must not be re-entered
+        storage.loop().execute(session.turns()::resume); // a closing protocol must not be re-entered
     }
 
     // ---- the parts
@@ -285,7 +259,7 @@ public final class PublishHandler {
         barrier = value;
     }
 
-    public void close() {
+    void close() {
         if (barrier != null) {
             barrier.close();
         }
@@ -295,15 +269,11 @@ public final class PublishHandler {
         return writer.duplicates();
     }
 
-    public PublishSpool spool() {
-        return spool;
-    }
-
     PublishWriter writer() {
         return writer;
     }
 
-    Owner session() {
+    SessionFlow session() {
         return session;
     }
 

@@ -9,6 +9,7 @@ import io.sluicemq.api.message.Message;
 import io.sluicemq.api.producer.BlockedReason;
 import io.sluicemq.api.producer.Producer;
 import io.sluicemq.base.LoopOwned;
+import io.sluicemq.broker.eventloop.JournalBackpressure;
 import io.sluicemq.broker.eventloop.RoutingResult;
 import io.sluicemq.broker.flow.AdmissionController;
 import io.sluicemq.broker.flow.AdmissionRequest;
@@ -156,7 +157,7 @@ final class PublishRequest extends MessageAdmissionRequest implements PublishDef
     @Override
     protected @Nullable String pendingWork(Condition condition) {
         return switch (condition) {
-            case CONTENT -> isResident() || tryRestore() ? null : "the disk of the journal";
+            case CONTENT -> isResident() || tryRestore() ? null : JournalBackpressure.HOLDER;
             case LENGTH_PROMISE -> promises == null && PublishWriter.needsPromises(message(), route(), completion)
                     ? "the length limit of '" + message().address() + "'"
                     : null;
@@ -167,7 +168,7 @@ final class PublishRequest extends MessageAdmissionRequest implements PublishDef
     @Override
     protected void startWork(Condition condition, Runnable done) {
         if (condition == Condition.CONTENT) {
-            handler.spool().reader().read(this, done);
+            handler.session().reader().read(this, done);
         } else {
             handler.beginWork();
             promises = handler.writer().new Promises(message(), route(), routed(), completion, producer);
@@ -189,7 +190,7 @@ final class PublishRequest extends MessageAdmissionRequest implements PublishDef
 
     @Override
     protected void beforeParking(BlockedReason reason, @Nullable AdmissionRequest previous, boolean first) {
-        PublishSpool spool = handler.spool();
+        PublishSpool spool = handler.session().spool();
         Message message = message();
         if (location == Location.UNDECIDED && spool.shouldTake(message, requireNonNull(producer))) {
             location = spool.tryAcquire(message.sizeBytes())
@@ -217,7 +218,7 @@ final class PublishRequest extends MessageAdmissionRequest implements PublishDef
     @Override
     protected void onBlocked(@Nullable CapacityAccount full) {
         if (location == Location.SPOOL && message().chunks() == null && isWaiting()) {
-            handler.spool().add(this);
+            handler.session().spool().add(this);
         }
     }
 
@@ -310,9 +311,9 @@ final class PublishRequest extends MessageAdmissionRequest implements PublishDef
 
     private void releaseContent() {
         if (location == Location.SPOOL) {
-            handler.spool().release(this);
+            handler.session().spool().release(this);
         } else if (location == Location.EXCESS) {
-            handler.spool().addExcess(-sizeBytes());
+            handler.session().spool().addExcess(-sizeBytes());
         }
         if (batch == null) {
             message().releaseBody();

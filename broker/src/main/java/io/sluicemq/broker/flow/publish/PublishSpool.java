@@ -36,11 +36,10 @@ public final class PublishSpool {
     private static final int FREE_DISK_DIVISOR = 8;
     private static final int CONNECTIONS_PER_ALLOWANCE = 16;
 
-    private final PublishHandler.Owner session;
+    private final SessionFlow session;
     private final LoopStorage storage;
     private final LoopMemoryTracker memory;
     private final LoopCounters counters;
-    private final SpoolReader reader;
 
     private long diskBytes;
 
@@ -54,21 +53,15 @@ public final class PublishSpool {
     private int pendingWrites;
     private @Nullable Runnable onCaughtUp;
 
-    PublishSpool(PublishHandler.Owner session, LoopStorage storage, LoopMemoryTracker memory, LoopCounters counters,
-            SpoolReader reader) {
+    PublishSpool(SessionFlow session, LoopStorage storage, LoopMemoryTracker memory, LoopCounters counters) {
         this.session = session;
         this.storage = storage;
         this.memory = memory;
         this.counters = counters;
-        this.reader = reader;
-    }
-
-    SpoolReader reader() {
-        return reader;
     }
 
     /** Whether a further blocked publish of this size would move to the journal. */
-    public boolean hasCapacity(long bytes) {
+    boolean hasCapacity(long bytes) {
         return !memory.alarms().hasDiskAlarm() && fitsOnDisk(bytes)
                 && diskBytes + bytes <= allowance().ledger().capacity() / CONNECTIONS_PER_ALLOWANCE;
     }
@@ -78,7 +71,7 @@ public final class PublishSpool {
     }
 
     /** Whether less than an eighth of the allowance remains. */
-    public boolean isAllowanceLow() {
+    boolean isAllowanceLow() {
         return diskBytes > 0 && !hasCapacity(diskBytes / 7);
     }
 
@@ -182,7 +175,7 @@ public final class PublishSpool {
      * Moves the publishes that wait for a full batch to the journal. Only those that wait for the same publish share a
      * batch, so that one full queue does not keep the space of publishes that have been stored in another.
      */
-    public void write() {
+    void write() {
         if (unwritten.isEmpty() || memory.alarms().hasDiskAlarm()) {
             return;
         }
@@ -209,7 +202,7 @@ public final class PublishSpool {
     }
 
     /** Returns whether reading must pause because the journal is behind; if so, {@code resume} runs once afterwards. */
-    public boolean congested(Runnable resume) {
+    boolean congested(Runnable resume) {
         if (!awaitsJournal()) {
             return false;
         }
@@ -218,7 +211,7 @@ public final class PublishSpool {
     }
 
     /** A disk alarm blocks the producer instead, because a read pause would also stop its acknowledgements. */
-    public boolean awaitsJournal() {
+    boolean awaitsJournal() {
         return pendingWrites > 0 && !memory.alarms().hasDiskAlarm();
     }
 
@@ -230,7 +223,7 @@ public final class PublishSpool {
         }
     }
 
-    public void onAlarmChanged() {
+    void onAlarmChanged() {
         onWriteChanged(0);
         if (excessBytes > 0 && memory.alarms().hasAnyDiskAlarm()) {
             storage.loop().execute(this::rejectExcess);

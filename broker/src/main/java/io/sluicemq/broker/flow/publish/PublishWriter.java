@@ -34,18 +34,18 @@ import org.jspecify.annotations.Nullable;
 @LoopOwned
 final class PublishWriter {
 
-    private final PublishHandler.Owner session;
+    private final SessionFlow session;
     private final LoopStorage storage;
     private final LoopMemoryTracker memory;
     private final PublishObserver observer;
     private final DuplicateDetector duplicates;
 
-    PublishWriter(PublishHandler.Owner session, LoopStorage storage, LoopMemoryTracker memory, LoopCounters counters) {
+    PublishWriter(SessionFlow session, LoopStorage storage, LoopMemoryTracker memory, LoopCounters counters) {
         this.session = session;
         this.storage = storage;
         this.memory = memory;
         this.observer = session.host().observer(storage.loop());
-        this.duplicates = new DuplicateDetector(storage, counters, session.host().name());
+        this.duplicates = new DuplicateDetector(storage, counters, session.host().name(), session.admission());
     }
 
     Loop loop() {
@@ -122,7 +122,7 @@ final class PublishWriter {
 
     private void write(Message message, RoutingResult route, QueueProxy[] routed, boolean @Nullable [] reserved,
             @Nullable Completion completion, @Nullable Producer producer) {
-        if (!route.mustWaitForJournal(storage.journalBackpressure(), session, message.durable())) {
+        if (!route.mustWaitForJournal(storage.journalBackpressure(), session.admission(), message.durable())) {
             QueueProxy tap = observer.tapFor(message, route.size());
             boolean journaled = route.isJournaled(message.durable());
             long position = journaled ? append(message, route, tap, completion) : BrokerJournal.NONE;
@@ -154,7 +154,7 @@ final class PublishWriter {
             memory.release(memoryBytes);
             session.input().adjust(-memoryBytes);
             endStep(completion);
-        }, route.queues(), session, journaled);
+        }, route.queues(), session.admission(), journaled);
     }
 
     /** Returns the position, or {@link BrokerJournal#NONE} if the journal is full. The confirm waits for the sync. */

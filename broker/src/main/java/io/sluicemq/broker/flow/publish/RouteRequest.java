@@ -5,7 +5,6 @@ import io.sluicemq.api.message.Message;
 import io.sluicemq.api.producer.PendingPublishResult;
 import io.sluicemq.api.producer.PublishResult;
 import io.sluicemq.base.LoopOwned;
-import io.sluicemq.base.WorkScheduler;
 import io.sluicemq.broker.eventloop.RoutingResult;
 import io.sluicemq.broker.flow.Condition;
 import io.sluicemq.broker.flow.MessageAdmissionRequest;
@@ -28,17 +27,15 @@ final class RouteRequest extends MessageAdmissionRequest implements PendingPubli
 
     private final PublishHandler handler;
     private final ArrayDeque<SlicedEvaluation> evaluations;
-    private final WorkScheduler scheduler;
     private final Supplier<RoutingResult> result;
     private final ArrayDeque<Consumer<PublishResult>> callbacks = new ArrayDeque<>(2);
     private final int memoryBytes;
 
-    RouteRequest(PublishHandler handler, Message message, List<SlicedEvaluation> evaluations, WorkScheduler scheduler,
+    RouteRequest(PublishHandler handler, Message message, List<SlicedEvaluation> evaluations,
             Supplier<RoutingResult> result) {
         super(handler.counters(), message, RoutingResult.EMPTY.targets(), null);
         this.handler = handler;
         this.evaluations = new ArrayDeque<>(evaluations);
-        this.scheduler = scheduler;
         this.result = result;
         this.memoryBytes = message.memoryBytes();
         message.retainBody();
@@ -64,7 +61,7 @@ final class RouteRequest extends MessageAdmissionRequest implements PendingPubli
 
     @Override
     protected void startWork(Condition condition, Runnable done) {
-        evaluations.element().start(scheduler, () -> {
+        evaluations.element().start(handler.session().turns().scheduler(), () -> {
             evaluations.remove();
             done.run();
         });

@@ -1,6 +1,5 @@
 package io.sluicemq.broker.flow.publish;
 
-import io.sluicemq.api.message.ConnectionIdentity;
 import io.sluicemq.api.producer.BlockedReason;
 import io.sluicemq.api.producer.Producer;
 import io.sluicemq.api.producer.UncooperativeProducerAction;
@@ -28,27 +27,14 @@ import org.jspecify.annotations.Nullable;
 @LoopOwned
 public final class SessionAlarmState {
 
-    /** The session's open transactions. */
-    public interface Transactions {
-        int count();
-
-        boolean exceedsMemoryShare();
-
-        void pageOut();
-
-        void abortHolders();
-    }
-
     private static final long TRANSACTION_TIMEOUT_NANOS = TimeUnit.SECONDS.toNanos(10);
 
-    private final Transactions transactions;
     private final LoopStorage storage;
     private final LoopMemoryTracker memory;
     private final ResourceAlarmMonitor alarms;
     private final SessionListener listener;
     private final SessionSpec spec;
-    private final ConnectionIdentity client;
-    private final PublishHandler.Owner producers;
+    private final SessionFlow session;
     /** The route of the publish that blocked the session, or else of its latest one. */
     private RoutingResult route = RoutingResult.EMPTY;
     /** Whether that publish was persistent and arrived during a disk alarm. */
@@ -64,24 +50,21 @@ public final class SessionAlarmState {
     private boolean closed;
     private final OneShotTimer transactionTimeout;
 
-    public SessionAlarmState(LoopStorage storage, LoopMemoryTracker memory, SessionSpec spec, ConnectionIdentity client,
-            PublishHandler.Owner producers, Transactions transactions) {
+    SessionAlarmState(LoopStorage storage, LoopMemoryTracker memory, SessionSpec spec, SessionFlow session) {
         this.storage = storage;
         this.memory = memory;
         this.alarms = memory.alarms();
         this.listener = spec.listener();
         this.spec = spec;
-        this.client = client;
-        this.producers = producers;
+        this.session = session;
         this.transactionTimeout = new OneShotTimer(storage.loop());
-        this.transactions = transactions;
     }
 
     public boolean isBlocked() {
         return blocked;
     }
 
-    public RoutingResult route() {
+    RoutingResult route() {
         return route;
     }
 
@@ -89,7 +72,7 @@ public final class SessionAlarmState {
         return bufferedBytes;
     }
 
-    public void addBufferedBytes(long delta) {
+    void addBufferedBytes(long delta) {
         boolean exceeded = blocked && exceedsBufferShare();
         bufferedBytes += delta;
         if (exceeded && !exceedsBufferShare()) {
@@ -124,13 +107,13 @@ public final class SessionAlarmState {
     private boolean exceedsDiskShare(RoutingResult target, boolean persistent) {
         return alarms.hasDiskShareAlarm()
                 && (target.exceedsDiskShare(spec.user().id(), persistent)
-                        || (producers.disk().mustDiscard() && transactions.count() > 0));
+                        || (session.disk().mustDiscard() && session.transactions().count() > 0));
     }
 
     /** Returns the reason of the alarm that applies to a message with this route, or null. */
     private @Nullable String alarmFor(RoutingResult target, boolean persistent) {
         if (alarms.hasDiskAlarm() && (alarms.blocksAllProducers() || target.isJournaled(persistent)
-                || target.mustWaitForJournal(storage.journalBackpressure(), producers, false))) {
+                || target.mustWaitForJournal(storage.journalBackpressure(), session.admission(), false))) {
             return alarms.reason();
         }
         if (exceedsDiskShare(target, persistent)) {
@@ -180,7 +163,7 @@ public final class SessionAlarmState {
     }
 
     /** Returns whether an alarm limits further input for this route, and if so notifies the listener. */
-    public boolean limitsInput(RoutingResult target, boolean persistent) {
+    boolean limitsInput(RoutingResult target, boolean persistent) {
         boolean limits = reason(target, persistent) != null;
         if (limits) {
             track(target, persistent);
@@ -188,13 +171,13 @@ public final class SessionAlarmState {
         return limits;
     }
 
-    public boolean limitsLatestPublish() {
+    boolean limitsLatestPublish() {
         return reason(latestRoute, latestPersistent) != null;
     }
 
     private void startTransactionTimeout() {
         if (!closed) {
-            transactionTimeout.start(TRANSACTION_TIMEOUT_NANOS, transactions::abortHolders);
+            transactionTimeout.start(TRANSACTION_TIMEOUT_NANOS, session.transactions()::abortHolders);
         }
     }
 
@@ -208,9 +191,9 @@ public final class SessionAlarmState {
         if (closed) {
             return;
         }
-        if (alarms.hasMemoryAlarm() && transactions.count() > 0) {
+        if (alarms.hasMemoryAlarm() && session.transactions().count() > 0) {
             // Use a separate task: the caller may be a transaction in the middle of an update.
-            storage.loop().execute(transactions::pageOut);
+            storage.loop().execute(session.transactions()::pageOut);
         }
         String reason = reason(route, needsDisk);
         if (reason != null) {
@@ -218,19 +201,19 @@ public final class SessionAlarmState {
         }
         if (blocked == (reason != null)) {
             if (blocked) {
-                producers.inputReport().onAlarmChanged(reason);
+                session.permit().onAlarmChanged(reason);
             }
             return;
         }
         blocked = !blocked;
         if (reason != null) {
-            alarms.onSessionBlocked(reason, spec.virtualHost(), client.label());
-            producers.inputReport().onAlarmChanged(reason);
+            alarms.onSessionBlocked(reason, spec.virtualHost(), session.admission().client().label());
+            session.permit().onAlarmChanged(reason);
         } else {
             publishBlocked = false;
             needsDisk = false;
             transactionTimeout.cancel();
-            producers.inputReport().onAlarmChanged(null);
+            session.permit().onAlarmChanged(null);
         }
     }
 
@@ -238,7 +221,7 @@ public final class SessionAlarmState {
     private @Nullable String reason(RoutingResult target, boolean persistent) {
         // Persistence is unknown until a message is in memory, where it would then stay for the whole disk alarm.
         String reason = alarmFor(target, persistent || memory.holders().isReserveLow());
-        return reason == null && (exceedsBufferShare() || transactions.exceedsMemoryShare())
+        return reason == null && (exceedsBufferShare() || session.transactions().exceedsMemoryShare())
                 ? alarms.memoryReason()
                 : reason;
     }
@@ -252,7 +235,7 @@ public final class SessionAlarmState {
         if (blocked) {
             transactionTimeout.cancel();
             // A commit that waits for the journal outlives its session.
-            storage.loop().execute(transactions::abortHolders);
+            storage.loop().execute(session.transactions()::abortHolders);
         }
     }
 }

@@ -135,12 +135,8 @@ public final class ConnectionReport {
             waits.put(WaitReason.OUTPUT, backlog);
             reason = reason.isEmpty() ? WaitReason.OUTPUT.description() : reason;
         }
-        permitWaits.forEach(wait -> waits.put(wait.reason(), wait.holder()));
         if (alarmed) {
             waits.put(WaitReason.ALARM, alarm);
-        }
-        if (!blockedOn.isEmpty() && !blockedOn.equals(alarm)) {
-            waits.put(WaitReason.FULL_ADDRESS, blockedOn);
         }
         ConnectionDetails.State state;
         if (!connection.running()) {

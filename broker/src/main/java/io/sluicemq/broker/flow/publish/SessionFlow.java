@@ -1,0 +1,323 @@
+package io.sluicemq.broker.flow.publish;
+
+import java.util.stream.Stream;
+import static java.util.Objects.requireNonNull;
+
+import io.sluicemq.api.message.BodyStore;
+import io.sluicemq.api.message.ConnectionIdentity;
+import io.sluicemq.api.session.Broker.SessionSpec;
+import io.sluicemq.api.session.SessionListener;
+import io.sluicemq.api.session.Wait;
+import io.sluicemq.api.session.WaitReason;
+import io.sluicemq.base.LogRateLimiter;
+import io.sluicemq.base.LoopOwned;
+import io.sluicemq.base.resource.Holder;
+import io.sluicemq.base.resource.Resource;
+import io.sluicemq.base.resource.Share;
+import io.sluicemq.broker.eventloop.JournalBackpressure;
+import io.sluicemq.broker.eventloop.LoopStorage;
+import io.sluicemq.broker.eventloop.LoopTasks;
+import io.sluicemq.broker.eventloop.RoutingResult;
+import io.sluicemq.broker.flow.AdmissionController;
+import io.sluicemq.broker.flow.RoutingView;
+import io.sluicemq.broker.flow.SessionRateLimits;
+import io.sluicemq.broker.flow.permit.ConnectionPermit;
+import io.sluicemq.broker.journal.BrokerJournal;
+import io.sluicemq.broker.observe.metrics.LoopCounters;
+import io.sluicemq.broker.observe.metrics.LoopMetrics;
+import io.sluicemq.broker.queue.Queue;
+import io.sluicemq.broker.resource.disk.ConnectionDiskState;
+import io.sluicemq.broker.resource.memory.InputBudget;
+import io.sluicemq.broker.resource.memory.LoopMemoryTracker;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Objects;
+import java.util.concurrent.TimeUnit;
+import java.util.function.IntSupplier;
+import java.util.stream.Collectors;
+import org.jspecify.annotations.Nullable;
+
+/** The flow control of one session: its line, its alarms, its permit, and its accounts of input and disk space. */
+@LoopOwned
+public final class SessionFlow implements ConnectionPermit.Session, InputBudget.Client {
+
+    private static final int CONGESTED_READ_BYTES = 4096;
+    /** A shorter wait for a sync is part of every confirm. */
+    private static final long SLOW_SYNC_NANOS = TimeUnit.MILLISECONDS.toNanos(500);
+    private static final int MAX_NAMED_QUEUES = 3;
+
+    /** The session. */
+    public interface Owner {
+        RoutingView host();
+
+        Transactions transactions();
+
+        /** Returns the queues of an exchange and a key, whatever their selectors are. */
+        RoutingResult routeOfAddress(String exchange, String routingKey);
+    }
+
+    /** The session's open transactions. */
+    public interface Transactions {
+        int count();
+
+        long memoryBytes();
+
+        long journalBytes();
+
+        boolean exceedsMemoryShare();
+
+        void pageOut();
+
+        void pageOutAll();
+
+        void abortHolders();
+    }
+
+    /** What the sessions of one loop share. */
+    public record Shared(LoopTasks tasks, LoopStorage storage, LoopMemoryTracker memory, LoopMetrics metrics,
+            SpoolReader reader, LogRateLimiter logLimiter) {}
+
+    private final Owner owner;
+    private final Shared shared;
+    private final LoopStorage storage;
+    private final LoopMemoryTracker memory;
+    private final Holder holder;
+    private final SessionListener listener;
+    private final InputTurns turns;
+    private final ConnectionPermit permit;
+    private final InputBudget.Account input;
+    private final ConnectionDiskState disk;
+    private final AdmissionController admission;
+    private final SessionAlarmState alarm;
+    private final PublishSpool spool;
+    private final PublishHandler publisher;
+
+    public SessionFlow(Owner owner, SessionSpec spec, ConnectionIdentity client, Shared shared) {
+        RoutingView host = owner.host();
+        LoopCounters counters = shared.metrics.counters();
+        this.owner = owner;
+        this.shared = shared;
+        this.storage = shared.storage;
+        this.memory = shared.memory;
+        this.holder = requireNonNull(client.holder());
+        this.listener = spec.listener();
+        this.turns = new InputTurns(shared.tasks.matching(), listener);
+        this.permit = new ConnectionPermit(storage.loop(), this, listener, shared.logLimiter);
+        this.input = memory.input().open(holder.enclosing(Holder.Kind.APPLICATION), this);
+        this.admission = new AdmissionController(
+                host, storage.loop(), counters, memory, shared.metrics.blockedNanos(), client, false);
+        admission.attach(input, new SessionRateLimits(storage.loop(), counters, host, spec));
+        this.alarm = new SessionAlarmState(storage, memory, spec, this);
+        this.spool = new PublishSpool(this, storage, memory, counters);
+        this.disk = new ConnectionDiskState(storage.disk(), host.diskAllowance(), holder,
+                () -> spool.journalBytes() + transactions().journalBytes());
+        this.publisher = new PublishHandler(this, storage, memory, counters);
+        storage.disk().add(disk);
+    }
+
+    // ---- its parts
+
+    public PublishHandler publisher() {
+        return publisher;
+    }
+
+    public AdmissionController admission() {
+        return admission;
+    }
+
+    public SessionAlarmState alarm() {
+        return alarm;
+    }
+
+    public ConnectionPermit permit() {
+        return permit;
+    }
+
+    public InputTurns turns() {
+        return turns;
+    }
+
+    public InputBudget.Account input() {
+        return input;
+    }
+
+    public ConnectionDiskState disk() {
+        return disk;
+    }
+
+    public PublishSpool spool() {
+        return spool;
+    }
+
+    SpoolReader reader() {
+        return shared.reader;
+    }
+
+    RoutingView host() {
+        return owner.host();
+    }
+
+    Transactions transactions() {
+        return owner.transactions();
+    }
+
+    Share share(Resource resource) {
+        return memory.budget().of(resource).share(holder);
+    }
+
+    /** Call when the alarms, or the holders to which they apply, have changed. */
+    public void onAlarmsChanged() {
+        admission.retryBlocked();
+        alarm.refresh();
+        spool.onAlarmChanged();
+    }
+
+    /** Call after the blocked publishes have been dropped. */
+    public void close() {
+        publisher.close();
+        input.close();
+        storage.disk().remove(disk);
+    }
+
+    // ---- waits
+
+    /** Returns the waits that the session's line, its admitted messages and its permit have recorded, in that order. */
+    public List<Wait> waits() {
+        List<Wait> waits = new ArrayList<>(admission.waits());
+        Stream.of(storage.journalBackpressure().waits(), storage.duplicateWaits()).map(each -> each.of(admission))
+                .filter(Objects::nonNull).forEach(waits::add);
+        BrokerJournal journal = storage.journal();
+        if (alarm.route().isJournaled() && journal.syncWaitNanos() > SLOW_SYNC_NANOS) {
+            WaitReason reason = journal.isReplicated() ? WaitReason.REPLICATION : WaitReason.JOURNAL_SYNC;
+            waits.add(new Wait(reason, holderOf(reason), storage.loop().nanoTime() - journal.syncWaitNanos()));
+        }
+        // Reading pauses for parked publishes whatever they wait for, which the line has recorded.
+        permit.waits().stream().filter(wait -> wait.reason() != WaitReason.FULL_ADDRESS).forEach(waits::add);
+        return waits;
+    }
+
+    /** Names the holder of a wait of the whole connection. A new reason does not compile until it has one. */
+    @Override
+    public String holderOf(WaitReason reason) {
+        int loop = storage.loop().index();
+        return switch (reason) {
+            case HANDSHAKE -> "the login";
+            case PENDING_REQUESTS -> "an earlier request of the same connection";
+            case OUTPUT -> "the client, which does not read its socket";
+            case CONGESTION -> storage.journalBackpressure().isBehind()
+                    ? JournalBackpressure.HOLDER
+                    : "the publishes in flight from event loop " + loop;
+            case CONVERSION -> "the conversions of its virtual host, which use "
+                    + host().share(Resource.CONVERSION_MEMORY).used() + " bytes of memory";
+            case YIELDING -> "the clients of event loop " + loop + ", mostly " + shared.tasks.time().largestHolder();
+            case JOURNAL_CAPACITY, JOURNAL_SYNC, JOURNAL_READ, ALARM ->
+                Objects.requireNonNullElse(memory.alarms().reason(), JournalBackpressure.HOLDER);
+            case REPLICATION -> "the cluster's followers or the leader's disk";
+            case THROTTLED, FULL_ADDRESS, RATE_LIMIT, DISPATCH_RATE -> "the consumers of " + latestQueues();
+            case INPUT_MEMORY -> input.describeHolder();
+        };
+    }
+
+    private String latestQueues() {
+        List<Queue> queues = alarm.route().queues();
+        return queues.isEmpty()
+                ? "its destination"
+                : queues.stream().limit(MAX_NAMED_QUEUES).map(queue -> "queue '" + queue.name() + "'")
+                        .collect(Collectors.joining(", ", "", queues.size() > MAX_NAMED_QUEUES ? " and others" : ""));
+    }
+
+    // ---- the state from which the permit is computed
+
+    @Override
+    public long inputShareBytes(boolean spooling) {
+        return memory.inputShareBytes(spooling, alarm.isBlocked());
+    }
+
+    @Override
+    public int maxReadBytes() {
+        // Each connection learns of congestion only from its own read, and there may be thousands in one iteration.
+        return storage.crossLoop().isCongested() ? CONGESTED_READ_BYTES : input.maxReadBytes();
+    }
+
+    @Override
+    public void checkInput() {
+        input.check();
+    }
+
+    @Override
+    public @Nullable WaitReason congestion(Runnable resume) {
+        if (spool.congested(resume)) {
+            return WaitReason.JOURNAL_CAPACITY;
+        } else if (storage.crossLoop().congested(resume)) {
+            return storage.journalBackpressure().isBehind() ? WaitReason.JOURNAL_CAPACITY : WaitReason.CONGESTION;
+        }
+        return null;
+    }
+
+    @Override
+    public boolean isResourceAlarmActive() {
+        return memory.alarms().isActive();
+    }
+
+    @Override
+    public boolean isUnderAlarm(String exchange, String routingKey, boolean persistent) {
+        return alarm.limitsInput(owner.routeOfAddress(exchange, routingKey), persistent);
+    }
+
+    @Override
+    public boolean isLatestPublishUnderAlarm() {
+        return alarm.limitsLatestPublish();
+    }
+
+    @Override
+    public boolean canParkOnDisk(long bodyBytes) {
+        return spool.hasCapacity(Math.max(bodyBytes, BodyStore.THRESHOLD_BYTES));
+    }
+
+    @Override
+    public boolean isDiskAllowanceLow() {
+        return spool.isAllowanceLow();
+    }
+
+    @Override
+    public long transactionBytes() {
+        return transactions().memoryBytes();
+    }
+
+    @Override
+    public boolean transactionsExceedShare() {
+        return transactions().exceedsMemoryShare()
+                || (memory.alarms().blocksAllProducers() && transactionBytes() > inputShareBytes(false));
+    }
+
+    // ---- the budget for input
+
+    /** Adjusts the bytes that the protocol buffers for the client. */
+    public void addBufferedBytes(long deltaBytes) {
+        alarm.addBufferedBytes(deltaBytes);
+        input.adjust(deltaBytes);
+        memory.adjust(deltaBytes);
+    }
+
+    @Override
+    public void spill() {
+        listener.spillInput();
+        spool.write();
+        transactions().pageOutAll();
+    }
+
+    @Override
+    public void onInputWait(boolean waiting) {
+        permit.onInputWait(waiting);
+    }
+
+    @Override
+    public boolean awaitsConsumers() {
+        return admission.hasBlockedProducers();
+    }
+
+    @Override
+    public String toString() {
+        return admission.client().toString();
+    }
+}
