@@ -1,6 +1,5 @@
 package io.sluicemq.broker.eventloop;
 
-import io.sluicemq.api.session.Wait;
 import io.sluicemq.api.session.WaitReason;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
@@ -13,7 +12,6 @@ import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
-import org.jspecify.annotations.Nullable;
 
 /**
  * Tracks one loop's publishes that are waiting, in order, until the journal has capacity. Owned by that loop.

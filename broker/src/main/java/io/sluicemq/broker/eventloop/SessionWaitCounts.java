@@ -1,12 +1,12 @@
 package io.sluicemq.broker.eventloop;
 
-import java.util.HashMap;
-import io.sluicemq.base.Loop;
-import io.sluicemq.base.LoopOwned;
-import java.util.Map;
-import org.jspecify.annotations.Nullable;
 import io.sluicemq.api.session.Wait;
 import io.sluicemq.api.session.WaitReason;
+import io.sluicemq.base.Loop;
+import io.sluicemq.base.LoopOwned;
+import java.util.HashMap;
+import java.util.Map;
+import org.jspecify.annotations.Nullable;
 
 /** Records one kind of wait of admitted messages. Those of one session share a {@link Wait}. Owned by one loop. */
 @LoopOwned

@@ -2,7 +2,6 @@ package io.sluicemq.broker.flow;
 
 import io.sluicemq.api.message.Message;
 import io.sluicemq.base.Loop;
-import io.sluicemq.base.resource.Holder;
 import io.sluicemq.base.resource.Resource;
 import io.sluicemq.base.resource.Share;
 import io.sluicemq.broker.eventloop.PublishObserver;

@@ -1,12 +1,5 @@
 package io.sluicemq.broker.session;
 
-import io.sluicemq.api.message.BodyStore;
-import io.sluicemq.broker.resource.disk.ConnectionDiskState;
-import io.sluicemq.broker.flow.publish.PublishBarrier;
-import io.sluicemq.broker.flow.publish.PublishHandler;
-import io.sluicemq.broker.flow.publish.SessionAlarmState;
-import io.sluicemq.broker.flow.SessionRateLimits;
-import io.sluicemq.api.session.WaitReason;
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.Callback;
 import io.sluicemq.api.Completion;
@@ -93,10 +86,12 @@ public final class SessionProducers
         this.registry = registry;
         this.observer = host.observer(storage.loop());
         this.authorizer = authorizer;
-        this.flow = new SessionFlow(this, spec, session, registry.flow());        this.routeCache = new RouteCache(storage.loop(), registry.router(), budget, flow.turns());
+        this.flow = new SessionFlow(this, spec, session, registry.flow());
+        this.routeCache = new RouteCache(storage.loop(), registry.router(), budget, flow.turns());
         this.transactions =
-                new SessionTransactions(registry.context().tasks(), registry.context().memory(), session.holder(), flow.disk(), flow.alarm()::refreshLater);
-            }
+                new SessionTransactions(registry.context().tasks(), registry.context().memory(), session.holder(),
+                        flow.disk(), flow.alarm()::refreshLater);
+    }
 
     public SessionFlow flow() {
         return flow;

@@ -15,6 +15,7 @@ import io.sluicemq.base.Loop;
 import io.sluicemq.broker.engine.BrokerEngine;
 import io.sluicemq.broker.engine.EngineInspector;
 import io.sluicemq.broker.engine.RecoveredBrokerState;
+import io.sluicemq.broker.engine.WaitInvariant;
 import io.sluicemq.broker.observe.metrics.BrokerCounters;
 import io.sluicemq.broker.settings.config.BrokerConfig;
 import io.sluicemq.store.JournalState;
@@ -93,6 +94,7 @@ public final class SimulatedBroker {
         }
         if (!ready.isEmpty()) {
             ready.get(random.nextInt(ready.size())).runIteration();
+            WaitInvariant.check(engine, loops, workers.isReady() || store.journal().durable() < store.journal().end());
         }
     }
 

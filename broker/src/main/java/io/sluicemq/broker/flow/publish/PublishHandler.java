@@ -1,11 +1,5 @@
 package io.sluicemq.broker.flow.publish;
 
-import io.sluicemq.broker.resource.disk.ConnectionDiskState;
-import io.sluicemq.broker.flow.permit.ConnectionPermit;
-import io.sluicemq.broker.resource.memory.InputBudget;
-import io.sluicemq.base.resource.Resource;
-import io.sluicemq.broker.flow.RoutingView;
-import io.sluicemq.base.resource.Share;
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.Completion;
 import io.sluicemq.api.admin.Counter;

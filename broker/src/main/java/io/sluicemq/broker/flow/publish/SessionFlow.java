@@ -1,6 +1,5 @@
 package io.sluicemq.broker.flow.publish;
 
-import java.util.stream.Stream;
 import static java.util.Objects.requireNonNull;
 
 import io.sluicemq.api.message.BodyStore;
@@ -33,8 +32,8 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
 import java.util.concurrent.TimeUnit;
-import java.util.function.IntSupplier;
 import java.util.stream.Collectors;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /** The flow control of one session: its line, its alarms, its permit, and its accounts of input and disk space. */

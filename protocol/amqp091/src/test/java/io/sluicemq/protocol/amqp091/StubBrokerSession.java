@@ -7,6 +7,7 @@ import io.sluicemq.api.auth.UserAccess;
 import io.sluicemq.api.auth.UserPrincipal;
 import io.sluicemq.api.consumer.ConsumerHandle;
 import io.sluicemq.api.consumer.ConsumerOperations;
+import io.sluicemq.api.consumer.ConsumerOperations.ReplyAddress;
 import io.sluicemq.api.consumer.ConsumerSpec;
 import io.sluicemq.api.consumer.ConsumerTarget;
 import io.sluicemq.api.consumer.Delivery;
@@ -22,7 +23,9 @@ import io.sluicemq.api.producer.ProducerOperations;
 import io.sluicemq.api.producer.PublishRefusal;
 import io.sluicemq.api.producer.PublishResult;
 import io.sluicemq.api.session.Broker;
+import io.sluicemq.api.session.Broker.SessionSpec;
 import io.sluicemq.api.session.BrokerSession;
+import io.sluicemq.api.session.BrokerSession.Transaction;
 import io.sluicemq.api.session.ConnectionMemory;
 import io.sluicemq.api.session.SessionListener;
 import io.sluicemq.api.session.WaitReason;
@@ -30,6 +33,9 @@ import io.sluicemq.api.session.XaSession;
 import io.sluicemq.api.topology.AddressOperations;
 import io.sluicemq.api.topology.AddressSpec;
 import io.sluicemq.api.topology.TopologyOperations;
+import io.sluicemq.api.topology.TopologyOperations.BindingSpec;
+import io.sluicemq.api.topology.TopologyOperations.QueueLocks;
+import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
 import io.sluicemq.base.LogRateLimiter;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopTimeScheduler;
@@ -40,6 +46,7 @@ import io.sluicemq.broker.engine.BrokerEngine;
 import io.sluicemq.broker.engine.RecoveredBrokerState;
 import io.sluicemq.broker.flow.permit.ConnectionPermit;
 import io.sluicemq.broker.journal.body.LoopBodyStore;
+import io.sluicemq.broker.routing.ExchangeSpec;
 import io.sluicemq.broker.settings.config.BrokerConfig;
 import io.sluicemq.store.sim.BackgroundJournal;
 import io.sluicemq.testkit.ManualLoop;
@@ -573,11 +580,11 @@ final class StubBrokerSession
     }
 
     @Override
-    public boolean congested(Runnable onResume) {
+    public WaitReason congestion(Runnable onResume) {
         if (congested) {
             resume = onResume;
         }
-        return congested;
+        return congested ? WaitReason.CONGESTION : null;
     }
 
     @Override

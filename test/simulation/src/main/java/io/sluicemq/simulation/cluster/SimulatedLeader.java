@@ -2,6 +2,7 @@ package io.sluicemq.simulation.cluster;
 
 import io.sluicemq.broker.engine.BrokerEngine;
 import io.sluicemq.broker.engine.RecoveredBrokerState;
+import io.sluicemq.broker.engine.WaitInvariant;
 import io.sluicemq.broker.settings.config.BrokerConfig;
 import io.sluicemq.simulation.SimulatedMessageFormat;
 import io.sluicemq.store.JournalOptions;
@@ -72,6 +73,7 @@ final class SimulatedLeader {
         ManualLoop loop = loops.get(simulation.random.nextInt(2));
         if (loop.isReady()) {
             loop.runIteration();
+            WaitInvariant.check(engine, loops, true); // the followers may be storing
         }
         if (simulation.injects(300)) {
             String name = "document-" + simulation.steps;

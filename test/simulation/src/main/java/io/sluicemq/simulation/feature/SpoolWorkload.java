@@ -5,7 +5,7 @@ import static io.sluicemq.simulation.InvariantViolationError.unless;
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.consumer.Delivery;
 import io.sluicemq.api.producer.Producer;
-import io.sluicemq.broker.resource.memory.InputBudget;
+import io.sluicemq.broker.session.SessionProducers;
 import io.sluicemq.broker.settings.AddressRule;
 import java.util.HashMap;
 import java.util.List;
@@ -46,7 +46,7 @@ final class SpoolWorkload extends FeatureWorkload {
         FeatureClient sender = clients.getLast();
         switch (random.nextInt(5)) {
             case 0 -> publishSome(sender);
-            case 1 -> sender.loop.run(((InputBudget.Client) sender.session.producers())::spill);
+            case 1 -> sender.loop.run(((SessionProducers) sender.session.producers()).flow()::spill);
             default -> consume(clients.getFirst());
         }
     }

@@ -9,6 +9,7 @@ import io.sluicemq.bridge.LinkEnvironment;
 import io.sluicemq.broker.engine.BrokerEngine;
 import io.sluicemq.broker.engine.EngineInspector;
 import io.sluicemq.broker.engine.RecoveredBrokerState;
+import io.sluicemq.broker.engine.WaitInvariant;
 import io.sluicemq.broker.observe.metrics.BrokerCounters;
 import io.sluicemq.broker.queue.Queue;
 import io.sluicemq.broker.settings.AddressSettings;
@@ -154,6 +155,7 @@ final class SimulatedNode {
         for (ManualLoop loop : loops) {
             if (loop.isReady() && random.nextDouble() < probability) {
                 loop.runIteration();
+                WaitInvariant.check(engine, group, workers.isReady() || journal.durable() < journal.end());
                 worked = true;
             }
         }
