@@ -1,0 +1,475 @@
+package io.sluicemq.broker.flow.permit;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.sluicemq.api.BrokerError;
+import io.sluicemq.api.message.Message;
+import io.sluicemq.api.producer.BlockedReason;
+import io.sluicemq.api.producer.ClientProducer;
+import io.sluicemq.api.producer.ClientProducer.FlowSupport;
+import io.sluicemq.api.producer.Permit;
+import io.sluicemq.api.producer.UncooperativeProducerAction;
+import io.sluicemq.api.session.SessionListener;
+import io.sluicemq.api.session.Wait;
+import io.sluicemq.api.session.WaitReason;
+import io.sluicemq.base.LogRateLimiter;
+import io.sluicemq.broker.flow.RouteProbe;
+import io.sluicemq.testkit.ManualLoop;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.concurrent.TimeUnit;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+
+/** The decisions of a permit, without a protocol. The tests of AMQP 0-9-1 cover their frames and channel pools. */
+class ConnectionPermitTest {
+
+    private static final int KIB = 1024;
+    private static final int SHARE = 128 * KIB;
+    private static final Message MESSAGE = RouteProbe.of("", "q");
+
+    private final ManualLoop loop = ManualLoop.single();
+    private final Connection connection = new Connection();
+    private final ConnectionPermit permit = new ConnectionPermit(loop, connection, connection, new LogRateLimiter(1));
+    private UncooperativeProducerAction action = UncooperativeProducerAction.PAUSE;
+
+    /** Both neighbours of the permit. It remembers only what was pushed. */
+    private static final class Connection implements ConnectionPermit.Session, SessionListener {
+        long shareBytes = SHARE;
+        boolean alarmActive;
+        boolean alarmApplies;
+        boolean diskAvailable;
+        boolean transactionsTooLarge;
+        boolean congested;
+        boolean consumes;
+        boolean requestsTimeOut;
+        Runnable resume;
+        List<WaitReason> pauses = List.of();
+        String notice;
+
+        @Override
+        public void onPermit(Permit permit) {
+            pauses = permit.readBytes() > 0 ? List.of() : permit.waits().stream().map(Wait::reason).toList();
+            notice = permit.blockedNotice();
+        }
+
+        @Override
+        public void onCloseRequested(String reason) {
+            throw new AssertionError(reason);
+        }
+
+        @Override
+        public boolean consumes() {
+            return consumes;
+        }
+
+        @Override
+        public boolean requestsTimeOut() {
+            return requestsTimeOut;
+        }
+
+        @Override
+        public long inputShareBytes(boolean spooling) {
+            return spooling ? 4 * shareBytes : shareBytes;
+        }
+
+        @Override
+        public int maxReadBytes() {
+            return KIB;
+        }
+
+        @Override
+        public void checkInput() {}
+
+        @Override
+        public boolean congested(Runnable action) {
+            resume = action;
+            return congested;
+        }
+
+        @Override
+        public boolean isResourceAlarmActive() {
+            return alarmActive;
+        }
+
+        @Override
+        public boolean isUnderAlarm(String exchange, String routingKey, boolean persistent) {
+            return alarmApplies;
+        }
+
+        @Override
+        public boolean isLatestPublishUnderAlarm() {
+            return alarmApplies;
+        }
+
+        @Override
+        public boolean canParkOnDisk(long bodyBytes) {
+            return diskAvailable;
+        }
+
+        @Override
+        public boolean isDiskAllowanceLow() {
+            return false;
+        }
+
+        @Override
+        public long transactionBytes() {
+            return 0;
+        }
+
+        @Override
+        public boolean transactionsExceedShare() {
+            return transactionsTooLarge;
+        }
+
+        @Override
+        public String holderOf(WaitReason reason) {
+            return reason.label();
+        }
+    }
+
+    private final class Client extends ClientProducer {
+        final List<Boolean> flows = new ArrayList<>();
+        BrokerError closedWith;
+        boolean alone;
+
+        Client(FlowSupport support) {
+            super(loop, permit, support);
+        }
+
+        void park(int bytes, int chargedBytes) {
+            loop.run(() -> {
+                control().beforePublish(MESSAGE);
+                onParked(new BlockedReason("q", "/", "limit", action), bytes, chargedBytes);
+                control().afterPublish(MESSAGE, () -> 1, false);
+            });
+        }
+
+        void park(int bytes) {
+            park(bytes, bytes);
+        }
+
+        void unpark(int bytes) {
+            loop.run(() -> onUnparked(bytes));
+        }
+
+        void publish(int bytes, boolean uncommitted) {
+            Message message = Message.placeholder(0, 0, bytes - Message.OVERHEAD_BYTES);
+            control().beforePublish(message);
+            control().afterPublish(message, () -> 1, uncommitted);
+        }
+
+        @Override
+        public boolean isOpen() {
+            return closedWith == null;
+        }
+
+        @Override
+        public long creditBytes() {
+            return SHARE;
+        }
+
+        @Override
+        public boolean isAloneOnConnection() {
+            return alone;
+        }
+
+        @Override
+        public boolean survivesRejection() {
+            return true;
+        }
+
+        @Override
+        public boolean isExpendable(Message message) {
+            return message.routingKey().equals("q");
+        }
+
+        @Override
+        protected void onFlowChanged(boolean active) {
+            flows.add(active);
+        }
+
+        @Override
+        protected void afterParkedChanged() {}
+
+        @Override
+        public String description() {
+            return "client";
+        }
+
+        @Override
+        public void onRejected(BrokerError error) {
+            closedWith = error;
+        }
+    }
+
+    private void advanceMillis(long millis) {
+        loop.advance(TimeUnit.MILLISECONDS.toNanos(millis));
+    }
+
+    private void raiseAlarm() {
+        connection.alarmActive = true;
+        connection.alarmApplies = true;
+        permit.onAlarmChanged("memory");
+    }
+
+    @ParameterizedTest
+    @CsvSource({
+        "NONE, false, 100000, 256", "SIGNAL, false, 100000, 8192", "NONE, true, 100000, 8192",
+        "NONE, false, 100, 100", "WINDOW, false, 1000, 1000", "NONE, true, 1000, 4000"})
+    void shouldPauseAboveTheSmallerOfWindowAndShare(FlowSupport support, boolean spools, int shareKib, int limitKib) {
+        connection.shareBytes = (long) shareKib * KIB;
+        Client client = new Client(support);
+        int half = limitKib * KIB / 2;
+
+        client.park(spools ? 2 * half : half, half);
+        client.park(half);
+        assertThat(connection.pauses).isEmpty();
+        client.park(1);
+        assertThat(connection.pauses).containsExactly(WaitReason.FULL_ADDRESS);
+        assertThat(connection.notice).isEqualTo("address 'q' in vhost '/' is full: limit");
+
+        client.unpark(half);
+        assertThat(connection.pauses).isNotEmpty();
+        client.unpark(1);
+        assertThat(connection.pauses).isEmpty();
+        assertThat(connection.notice).isNull();
+    }
+
+    @Test
+    void shouldApplyTheSameLimitToQueuedCommands() {
+        connection.shareBytes = 1 << 30;
+        Client earlier = new Client(FlowSupport.SIGNAL);
+        earlier.park(1);
+        earlier.unpark(1);
+
+        permit.onCommandsQueued(256 * KIB);
+        assertThat(connection.pauses).isEmpty();
+        permit.onCommandsQueued(1);
+        permit.onCommandsQueued(-128 * KIB);
+        assertThat(connection.pauses).containsExactly(WaitReason.PENDING_REQUESTS);
+        permit.onCommandsQueued(-1);
+        assertThat(connection.pauses).isEmpty();
+    }
+
+    @ParameterizedTest
+    @CsvSource({"false, 500", "true, 50"})
+    void shouldReadSlicesUpToFourTimesTheLimit(boolean consumes, int pauseMillis) {
+        connection.consumes = consumes;
+        Client client = new Client(FlowSupport.NONE);
+        client.park(SHARE + 1);
+
+        for (int slice = 0; slice < 3 * SHARE / (32 * KIB); slice++) {
+            advanceMillis(pauseMillis - 1);
+            assertThat(connection.pauses).isNotEmpty();
+            advanceMillis(1);
+            client.park(32 * KIB - 1);
+            assertThat(connection.pauses).isEmpty();
+            client.park(1);
+        }
+        assertThat(loop.pendingTimers()).isZero();
+
+        client.unpark(1);
+        assertThat(loop.pendingTimers()).isOne();
+        permit.close();
+        assertThat(loop.pendingTimers()).isZero();
+    }
+
+    @Test
+    void shouldRejectOnlyWhenAPauseWouldDelayOtherTraffic() {
+        action = UncooperativeProducerAction.REJECT;
+        Client client = new Client(FlowSupport.NONE);
+        client.park(SHARE);
+        assertThat(permit.exceedsParkingLimit(client)).isFalse();
+        client.park(1);
+        assertThat(permit.exceedsParkingLimit(client)).isTrue();
+        assertThat(permit.exceedsParkingLimit(new Client(FlowSupport.SIGNAL))).isFalse();
+        assertThat(permit.refuseParking(client)).isNull();
+
+        client.publish(KIB, false);
+
+        assertThat(permit.refuseParking(client)).isInstanceOf(BrokerError.AddressFull.class);
+    }
+
+    @Test
+    void shouldCloseTheLargestOpenProducerInsteadOfPausing() {
+        action = UncooperativeProducerAction.CLOSE_CHANNEL;
+        Client small = new Client(FlowSupport.NONE);
+        Client large = new Client(FlowSupport.NONE);
+        small.park(1);
+        large.park(SHARE - 1);
+        assertThat(large.isOpen()).isTrue();
+
+        small.park(1);
+        small.park(1);
+
+        assertThat(large.closedWith).isInstanceOf(BrokerError.AddressFull.class);
+        assertThat(small.isOpen()).isTrue();
+        assertThat(connection.pauses).isEmpty();
+    }
+
+    @Test
+    void shouldDropExpendableMessagesFromHalfOfTheLimit() {
+        Client client = new Client(FlowSupport.NONE);
+        client.park(SHARE / 2);
+        assertThat(permit.dropsIfBlocked(client, MESSAGE)).isFalse();
+        client.park(1);
+        assertThat(permit.dropsIfBlocked(client, MESSAGE)).isTrue();
+        assertThat(permit.dropsIfBlocked(client, RouteProbe.of("", "other"))).isFalse();
+    }
+
+    @ParameterizedTest
+    @CsvSource({"WINDOW, 1", "SIGNAL, 65536", "SIGNAL_WITH_TIMEOUT, 65536"})
+    void shouldStopAProducerUntilNothingIsParked(FlowSupport support, int stopBytes) {
+        connection.shareBytes = 1 << 30;
+        Client client = new Client(support);
+        if (stopBytes > 1) {
+            client.park(stopBytes - 1);
+        }
+        assertThat(client.flows).isEmpty();
+
+        client.park(1);
+        assertThat(client.stopReason()).isEqualTo(WaitReason.FULL_ADDRESS);
+        if (stopBytes > 1) {
+            client.unpark(stopBytes - 1);
+        }
+        assertThat(client.flows).containsExactly(false);
+
+        client.unpark(1);
+        assertThat(client.flows).containsExactly(false, true);
+        assertThat(loop.pendingTimers()).isZero();
+    }
+
+    @Test
+    void shouldAllowOnePublishBeforeAStoppedSendTimesOut() {
+        Client client = new Client(FlowSupport.SIGNAL_WITH_TIMEOUT);
+        client.park(64 * KIB);
+
+        advanceMillis(25_000);
+        client.park(1);
+
+        assertThat(client.flows).containsExactly(false, true, false);
+    }
+
+    @ParameterizedTest
+    @CsvSource({"NONE, true, true", "NONE, false, false", "SIGNAL, true, false"})
+    void shouldThrottleByAReadPauseOnlyIfThatDelaysNobodyElse(FlowSupport support, boolean alone, boolean pauses) {
+        Client client = new Client(support);
+        client.alone = alone;
+        advanceMillis(1);
+
+        client.throttle();
+        assertThat(connection.pauses).hasSize(pauses ? 1 : 0);
+        assertThat(client.isFlowActive()).isEqualTo(support == FlowSupport.NONE);
+        assertThat(permit.waits()).containsExactly(new Wait(WaitReason.THROTTLED, "throttled", loop.nanoTime()));
+
+        client.unthrottle();
+        assertThat(permit.waits()).isEmpty();
+        assertThat(client.isFlowActive()).isTrue();
+    }
+
+    @Test
+    void shouldPauseForCongestionOnlyAfterAPublish() {
+        connection.congested = true;
+        permit.onBatchProcessed();
+        assertThat(connection.pauses).isEmpty();
+
+        permit.onPublished();
+        permit.onBatchProcessed();
+        assertThat(connection.pauses).containsExactly(WaitReason.CONGESTION);
+
+        connection.resume.run();
+        permit.onBatchProcessed();
+        assertThat(connection.pauses).isEmpty();
+    }
+
+    @Test
+    void shouldTellOnlyAProducerOfAnAlarm() {
+        assertThat(permit.initialCredit()).isGreaterThan(1);
+        raiseAlarm();
+        assertThat(permit.initialCredit()).isOne();
+        assertThat(connection.notice).isNull();
+
+        permit.onPublished();
+        assertThat(connection.notice).isEqualTo("memory");
+        permit.onAlarmChanged(null);
+        assertThat(connection.notice).isNull();
+    }
+
+    @ParameterizedTest
+    @CsvSource({"1, false, false, true", "0, false, false, false", "1, true, false, false", "1, false, true, false"})
+    void shouldPauseBeforeABodyThatAnAlarmWouldKeepInMemory(int excess, boolean disk, boolean consumes, boolean pauses) {
+        connection.diskAvailable = disk;
+        connection.consumes = consumes;
+        raiseAlarm();
+
+        permit.onBodyAnnounced("", "q", true, SHARE + excess);
+        permit.onAlarmChanged("memory");
+        assertThat(connection.pauses).hasSize(pauses ? 1 : 0);
+
+        connection.alarmApplies = false;
+        permit.onAlarmChanged("memory");
+        assertThat(connection.pauses).isEmpty();
+    }
+
+    @ParameterizedTest
+    @CsvSource({"false, 1", "true, 2"})
+    void shouldLimitWhatAnAlarmCannotPark(boolean consumes, int shares) {
+        connection.consumes = consumes;
+        connection.requestsTimeOut = true;
+        Client client = new Client(FlowSupport.WINDOW);
+        raiseAlarm();
+
+        client.publish(shares * SHARE, false);
+        assertThat(connection.pauses).isEmpty();
+        client.publish(KIB, false);
+        assertThat(connection.pauses).containsExactly(WaitReason.ALARM);
+
+        permit.onAlarmChanged(null);
+        assertThat(connection.pauses).isEmpty();
+    }
+
+    @Test
+    void shouldLimitUncommittedMessagesOnceTransactionsExceedTheirShare() {
+        Client client = new Client(FlowSupport.NONE);
+        raiseAlarm();
+        client.publish(2 * SHARE, true);
+        assertThat(connection.pauses).isEmpty();
+
+        connection.transactionsTooLarge = true;
+        client.publish(2 * SHARE, true);
+        assertThat(connection.pauses).containsExactly(WaitReason.ALARM);
+    }
+
+    @Test
+    void shouldWithholdCreditInsteadOfPausingDuringAnAlarm() {
+        connection.consumes = true;
+        Client link = new Client(FlowSupport.CREDIT);
+        link.park(SHARE);
+        raiseAlarm();
+        assertThat(link.stopReason()).isNull();
+
+        link.park(1);
+        assertThat(link.stopReason()).isEqualTo(WaitReason.ALARM);
+        assertThat(connection.pauses).isEmpty();
+
+        permit.onAlarmChanged(null);
+        assertThat(link.flows).containsExactly(false, true);
+    }
+
+    @Test
+    void shouldDiscardAnUploadThatDelaysOtherTraffic() {
+        List<String> discarded = new ArrayList<>();
+        loop.run(() -> permit.onUploadBlocked("disk", () -> discarded.add("alone")));
+        assertThat(connection.notice).isEqualTo("disk");
+        connection.consumes = true;
+        loop.run(() -> permit.onUploadBlocked("disk", () -> discarded.add("shared")));
+
+        advanceMillis(5000);
+        permit.onUploadsResumed();
+
+        assertThat(discarded).containsExactly("shared");
+        assertThat(connection.notice).isNull();
+    }
+}
