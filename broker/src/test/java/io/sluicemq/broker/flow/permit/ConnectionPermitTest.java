@@ -83,9 +83,9 @@ class ConnectionPermitTest {
         public void checkInput() {}
 
         @Override
-        public boolean congested(Runnable action) {
+        public WaitReason congestion(Runnable action) {
             resume = action;
-            return congested;
+            return congested ? WaitReason.CONGESTION : null;
         }
 
         @Override
@@ -399,7 +399,8 @@ class ConnectionPermitTest {
 
     @ParameterizedTest
     @CsvSource({"1, false, false, true", "0, false, false, false", "1, true, false, false", "1, false, true, false"})
-    void shouldPauseBeforeABodyThatAnAlarmWouldKeepInMemory(int excess, boolean disk, boolean consumes, boolean pauses) {
+    void shouldPauseBeforeABodyThatAnAlarmWouldKeepInMemory(int excess, boolean disk, boolean consumes,
+            boolean pauses) {
         connection.diskAvailable = disk;
         connection.consumes = consumes;
         raiseAlarm();
