@@ -150,7 +150,8 @@ final class BrokerRuntime {
         List<String> held = started.shards() == null
                 ? config.virtualHosts()
                 : engine.unplacedVirtualHosts(config, settings().documents().readShard(started.shards().list()));
-        engine.start(config, held, cluster, users().authenticator(), sockets, failures, onJournalFailed);
+        engine.start(config, held, cluster, users().authenticator(), sockets, management.shares(), failures,
+                onJournalFailed);
     }
 
     /**

@@ -14,6 +14,7 @@ import io.sluicemq.bridge.LinkEnvironment;
 import io.sluicemq.broker.engine.BrokerEngine;
 import io.sluicemq.broker.engine.RecoveredBrokerState;
 import io.sluicemq.broker.settings.config.BrokerConfig;
+import io.sluicemq.management.http.route.ManagementShares;
 import io.sluicemq.management.peer.PeerManagement;
 import io.sluicemq.protocol.amqp091.Amqp091MessageFormat;
 import io.sluicemq.protocol.amqp10.Amqp10Provider;
@@ -125,6 +126,7 @@ final class EngineRuntime {
             CoreClusterView cluster,
             SaslAuthenticator authenticator,
             SocketBudget sockets,
+            ManagementShares shares,
             TaskFailureHandler failures,
             Consumer<String> onJournalFailed) {
         loops = new NettyLoopGroup(config.ioThreads(), SocketIoBackend.preferred(), failures, config.maxReadDelay(),
@@ -150,7 +152,8 @@ final class EngineRuntime {
         engine.connectionMemory().capacity(config.limits().connectionMemory());
         engine.blockedPublishDisk().capacity(withinStorage(config, config.limits().blockedPublishDisk(), 8));
         operations = engine.operations(Amqp091MessageFormat::message);
-        management = new PeerManagement(operations, engine.brokerId(), ProductVersion.get(), CoreProvider::toSelector);
+        management = new PeerManagement(operations, shares, engine.brokerId(), ProductVersion.get(),
+                CoreProvider::toSelector);
         engine.startServices(Amqp10MessageFormat::message, management);
         linkConnector = new TcpConnector(loops, factory.settings().handshakeTimeout());
         links = new LinkEngine(new LinkEnvironment(

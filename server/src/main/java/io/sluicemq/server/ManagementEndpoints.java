@@ -12,6 +12,7 @@ import io.sluicemq.management.http.HttpOptions;
 import io.sluicemq.management.http.HttpServer;
 import io.sluicemq.management.http.ShardTunnel;
 import io.sluicemq.management.http.route.HttpRoute;
+import io.sluicemq.management.http.route.ManagementShares;
 import io.sluicemq.management.metrics.HealthHttpRoutes;
 import io.sluicemq.management.metrics.MetricsHttpRoutes;
 import io.sluicemq.management.metrics.RabbitMqHealthHttpRoutes;
@@ -40,6 +41,7 @@ final class ManagementEndpoints {
     private final ShardTunnel shardTunnel = new ShardTunnel();
     private final ReloadableConfig.LoadedConfig started;
     private final int httpConnections;
+    private final ManagementShares shares;
     /** Null without a data directory. */
     private @Nullable AdminSocket admin;
     /** Null if HTTP is disabled, as is the next field. */
@@ -53,6 +55,12 @@ final class ManagementEndpoints {
         this.httpConnections = httpConnections;
         this.runtime = runtime;
         this.started = started;
+        this.shares = new ManagementShares(
+                runtime.resources(), defaultOptions().maxRequests(), started.config().http().maxRequestSize());
+    }
+
+    ManagementShares shares() {
+        return shares;
     }
 
     ShardTunnel shardTunnel() {
@@ -66,7 +74,7 @@ final class ManagementEndpoints {
             routes.addAll(probes.routes());
             routes.addAll(new RabbitMqHealthHttpRoutes(operations, server, probes).routes());
             routes.addAll(ConsoleHttpRoutes.routes(server::identityProviders));
-            api = new HttpApi(operations, server, routes, new InternalHttpRoutes(runtime).routes(),
+            api = new HttpApi(operations, server, routes, new InternalHttpRoutes(runtime).routes(), shares,
                     defaultOptions().responseTimeout(), runtime.node().map(ClusterNode::forwarder).orElse(null),
                     started.shards() != null);
         }
@@ -89,7 +97,7 @@ final class ManagementEndpoints {
                 .withTls(started.httpTls() == null ? null : toHttpTls(started.httpTls()));
         metrics = new MetricsHttpRoutes(operations, server, config.metrics());
         try {
-            http = HttpServer.open(options, () -> api(operations, server)::respond);
+            http = HttpServer.open(options, shares, () -> api(operations, server)::respond);
             runtime.resources().register(Resource.HTTP_CONNECTIONS, http::connectionUsage);
         } catch (IOException e) {
             throw new StartupException(

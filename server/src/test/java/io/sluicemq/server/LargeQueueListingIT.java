@@ -25,11 +25,13 @@ import io.sluicemq.api.users.AdminRole;
 import io.sluicemq.api.users.UserDirectory;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.TaskFailureHandler;
+import io.sluicemq.base.resource.ResourceRegistry;
 import io.sluicemq.broker.engine.BrokerEngine;
 import io.sluicemq.broker.engine.RecoveredBrokerState;
 import io.sluicemq.broker.settings.config.BrokerConfig;
 import io.sluicemq.management.http.HttpApi;
 import io.sluicemq.management.http.route.ApiResponse;
+import io.sluicemq.management.http.route.ManagementShares;
 import io.sluicemq.protocol.amqp091.Amqp091MessageFormat;
 import io.sluicemq.store.JournalOptions;
 import io.sluicemq.store.ThreadWorkerScheduler;
@@ -89,7 +91,8 @@ class LargeQueueListingIT {
                     "", "q077777", false, null, null, null, Map.of(), Map.of(), new byte[10]))
                     .get(10, TimeUnit.SECONDS);
         }
-        api = new HttpApi(counted(operations), server(), List.of(), List.of(), Duration.ofSeconds(30), null, false);
+        api = new HttpApi(counted(operations), server(), List.of(), List.of(),
+                new ManagementShares(new ResourceRegistry(), 32, 1 << 20), Duration.ofSeconds(30), null, false);
     }
 
     @AfterAll

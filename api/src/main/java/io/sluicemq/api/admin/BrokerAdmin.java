@@ -176,17 +176,19 @@ public interface BrokerAdmin extends MessageAdmin {
     /** Fetches and settles up to {@code max} (at least 1) messages from a queue's head; fewer if they are large. */
     default CompletableFuture<List<MessageView>> get(
             AdminCaller caller, String virtualHost, String queue, int max, GetMode mode, int maxBodyBytes) {
-        return get(caller, virtualHost, queue, max, mode, maxBodyBytes, _ -> CompletableFuture.completedFuture(true));
+        return get(caller, virtualHost, queue, max, mode, maxBodyBytes, MessageAdmin.MAX_PAGE_BYTES,
+                _ -> CompletableFuture.completedFuture(true));
     }
 
     /**
      * Like the other {@code get}, but settles the messages only once the recipient has them.
      *
+     * @param maxBytes the memory of the messages after which no further one is fetched
      * @param recipient called on an event loop; a result of false returns the messages to the queue and fails the get
      */
     CompletableFuture<List<MessageView>> get(
             AdminCaller caller, String virtualHost, String queue, int max, GetMode mode, int maxBodyBytes,
-            Function<List<MessageView>, CompletableFuture<Boolean>> recipient);
+            long maxBytes, Function<List<MessageView>, CompletableFuture<Boolean>> recipient);
 
     /** The outcome applied to fetched messages. */
     enum GetMode {

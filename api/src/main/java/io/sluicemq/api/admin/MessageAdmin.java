@@ -16,15 +16,28 @@ import org.jspecify.annotations.Nullable;
  */
 public interface MessageAdmin {
 
+    /** The approximate limit on the memory of the messages in one response. */
+    long MAX_PAGE_BYTES = 16L << 20;
+
     /**
      * @param after a cursor; empty to start at the first message
      * @param offset the number of selected messages to omit
      * @param bodyFrom with {@code maxBodyBytes}, the part of each stored body to return
      * @param maxDuration the time after which the page ends even if it is not full
+     * @param maxBytes the memory of the messages after which the page ends
      */
     record Browse(
             MessageSelection selection, String after, long offset, int bodyFrom, int maxBodyBytes,
-            Duration maxDuration) {
+            Duration maxDuration, long maxBytes) {
+
+        public Browse(MessageSelection selection, String after, long offset, int bodyFrom, int maxBodyBytes,
+                Duration maxDuration) {
+            this(selection, after, offset, bodyFrom, maxBodyBytes, maxDuration, MAX_PAGE_BYTES);
+        }
+
+        public Browse upTo(long bytes) {
+            return new Browse(selection, after, offset, bodyFrom, maxBodyBytes, maxDuration, bytes);
+        }
 
         /** Requests the first page, without a time limit. */
         public Browse(MessageSelection selection, int maxBodyBytes) {
@@ -38,7 +51,7 @@ public interface MessageAdmin {
      */
     record Page(List<MessageView> messages, @Nullable String next, long examined, long unreadable) {}
 
-    /** Returns the selected messages without changing them, up to about 16 MiB. */
+    /** Returns the selected messages without changing them. */
     CompletableFuture<Page> browse(AdminCaller caller, String virtualHost, String queue, Browse request);
 
     /**

@@ -43,6 +43,18 @@ public enum Resource {
 
     HTTP_CONNECTIONS(Unit.COUNT, "HTTP connections", "idle connections are closed"),
 
+    HTTP_REQUESTS(Unit.COUNT, "concurrent HTTP requests", "further requests wait, and then fail"),
+
+    HTTP_REQUEST_MEMORY(Unit.BYTES, "memory for HTTP request bodies", "requests with a body wait, and then fail"),
+
+    HTTP_RESPONSE_MEMORY(Unit.BYTES, "memory for HTTP responses", "large responses wait, and then fail"),
+
+    MANAGEMENT_QUERIES(Unit.COUNT, "concurrent management queries", "traces and management requests wait"),
+
+    MANAGEMENT_IMPORTS(Unit.COUNT, "concurrent imports", "further imports wait, and then fail"),
+
+    MESSAGE_OPERATIONS(Unit.COUNT, "running operations on messages", "new operations are refused"),
+
     PASSWORD_HASHING(Unit.COUNT, "the queue for password hashing", "logins are told to try again"),
 
     IDENTITY_PROVIDER_LOGINS(Unit.COUNT, "the queue for identity providers", "logins are told to try again"),

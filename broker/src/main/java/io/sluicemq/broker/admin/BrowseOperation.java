@@ -17,9 +17,6 @@ import org.jspecify.annotations.Nullable;
 @LoopOwned
 final class BrowseOperation {
 
-    /** The approximate limit on the memory of the messages in one response. */
-    static final long MAX_BYTES = 16L << 20;
-
     private static final int MAX_SLICE = 1000;
 
     private final AdminActions.AdminAction<MessageAdmin.Page> action;
@@ -61,7 +58,7 @@ final class BrowseOperation {
     }
 
     private void loadNext() {
-        if (!unloaded.isEmpty() && (action.isDone() || bytes >= MAX_BYTES)) {
+        if (!unloaded.isEmpty() && (action.isDone() || bytes >= request.maxBytes())) {
             next = views.isEmpty() ? null : views.getLast().cursor();
             unloaded.forEach(Match::release);
             unloaded.clear();
@@ -71,7 +68,8 @@ final class BrowseOperation {
                     request.maxBodyBytes(),
                     Callback.of(message -> onLoaded(match, message), _ -> onLoaded(match, null)));
             match.release();
-        } else if (next == null || action.isDone() || bytes >= MAX_BYTES || views.size() >= request.selection().limit()
+        } else if (next == null || action.isDone() || bytes >= request.maxBytes()
+                || views.size() >= request.selection().limit()
                 || (omitted == request.offset()
                         && action.loop().nanoTime() - startNanos >= request.maxDuration().toNanos())) {
             action.done(new MessageAdmin.Page(List.copyOf(views), next, examined, unreadable));

@@ -525,10 +525,10 @@ public abstract class EngineAdmin implements BrokerAdmin {
     @Override
     public CompletableFuture<List<MessageView>> get(
             AdminCaller caller, String virtualHost, String queue, int max, GetMode mode, int maxBodyBytes,
-            Function<List<MessageView>, CompletableFuture<Boolean>> recipient) {
+            long maxBytes, Function<List<MessageView>, CompletableFuture<Boolean>> recipient) {
         CompletableFuture<List<MessageView>> result =
                 actions.begin(caller, virtualHost,
-                        action -> new GetOperation(action, queue, max, mode, maxBodyBytes, recipient).next());
+                        action -> new GetOperation(action, queue, max, mode, maxBodyBytes, maxBytes, recipient).next());
         return switch (mode) {
             case REQUEUE -> result;
             case ACCEPT -> audited(caller, virtualHost, queue, "consumed messages from the queue", result);

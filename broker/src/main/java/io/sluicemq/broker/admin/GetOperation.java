@@ -28,16 +28,18 @@ final class GetOperation {
     private final int max;
     private final GetMode mode;
     private final int maxBodyBytes;
+    private final long maxBytes;
     private final Function<List<MessageView>, CompletableFuture<Boolean>> recipient;
     private final List<Delivery> taken = new ArrayList<>();
     private final List<MessageView> views = new ArrayList<>();
     private long bytes;
 
     GetOperation(AdminActions.AdminAction<List<MessageView>> action, String queue, int max, GetMode mode,
-            int maxBodyBytes, Function<List<MessageView>, CompletableFuture<Boolean>> recipient) {
+            int maxBodyBytes, long maxBytes, Function<List<MessageView>, CompletableFuture<Boolean>> recipient) {
         this.action = action;
         this.queue = queue;
         this.max = max;
+        this.maxBytes = maxBytes;
         this.mode = mode;
         this.maxBodyBytes = maxBodyBytes;
         this.recipient = recipient;
@@ -78,7 +80,7 @@ final class GetOperation {
                 delivery.redelivered(), delivery.deliveryCount(), delivery.remaining()));
         bytes += message.memoryBytes();
         delivery.releaseMessage();
-        if (action.isDone() || taken.size() < max && bytes < BrowseOperation.MAX_BYTES) {
+        if (action.isDone() || taken.size() < max && bytes < maxBytes) {
             action.loop().execute(() -> action.guarded(this::next)); // yield to other work
         } else {
             handOver();

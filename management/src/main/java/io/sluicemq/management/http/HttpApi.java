@@ -45,6 +45,7 @@ import io.sluicemq.management.http.route.ApiRequest;
 import io.sluicemq.management.http.route.ApiResponse;
 import io.sluicemq.management.http.route.HttpRoute;
 import io.sluicemq.management.http.route.HttpRouter;
+import io.sluicemq.management.http.route.ManagementShares;
 import io.sluicemq.management.http.route.OpenApiGenerator;
 import io.sluicemq.management.http.route.ShardPart;
 import io.sluicemq.management.http.route.ShardRequests;
@@ -89,6 +90,7 @@ public final class HttpApi {
     private final HttpRouter shardRouter;
     private final HttpRouter adminSocketRouter;
     private final HttpAuthenticator authenticator;
+    private final ManagementShares shares;
     private final Duration timeout;
     private final Supplier<List<String>> virtualHosts;
     private final LogRateLimiter failures = new LogRateLimiter(TimeUnit.SECONDS.toNanos(10), 10);
@@ -104,12 +106,14 @@ public final class HttpApi {
             ServerAdmin server,
             List<HttpRoute> extraRoutes,
             List<HttpRoute> internalRoutes,
+            ManagementShares shares,
             Duration timeout,
             @Nullable LeaderForwarder forwarder,
             boolean sharded) {
         this.forwarder = forwarder;
         this.server = server;
         this.shardRules = sharded ? new ShardRules() : null;
+        this.shares = shares;
         this.timeout = timeout;
         this.virtualHosts = () -> broker.virtualHosts();
         this.authenticator = new HttpAuthenticator(server, LOGIN_CACHE_TTL, timeout);
@@ -189,6 +193,9 @@ public final class HttpApi {
          * @throws ApiException if the user or source address keeps too many requests running
          */
         default void admit(@Nullable String user) {}
+
+        /** Like {@link #admit}, for a name that only the leader verifies. It has a share within that of the source address. */
+        default void admitUnverified(String user) {}
     }
 
     /**
@@ -254,7 +261,7 @@ public final class HttpApi {
                 || !SMALL_BODY.matcher(headers.getOrDefault("content-length", "0")).matches()) {
             login(request);
         }
-        request.body().admit(null);
+        request.body().admitUnverified(HttpAuthenticator.claimedUser(headers.get("authorization")));
         return leader.forward(request);
     }
 
@@ -291,7 +298,7 @@ public final class HttpApi {
         Body body = login == null ? Body.NONE : request.body();
         ApiRequest call = new ApiRequest(
                 match.path(), request.query(), request.headers(), body.read(), login,
-                request.peer().address(), virtualHosts, timeout);
+                request.peer().address(), virtualHosts, shares, timeout);
         RequestValidator.check(route, request.query().keySet(), call);
         // A cluster node without a leader has no shards, and its handlers report that.
         if (shardRules == null || !(server.shards().orElse(null) instanceof ShardNetwork network)

@@ -7,6 +7,7 @@ import io.sluicemq.api.admin.ServerAdmin;
 import io.sluicemq.api.auth.Authenticator.Peer;
 import io.sluicemq.api.auth.ExternalLogin;
 import io.sluicemq.base.CryptoFunctions;
+import io.sluicemq.base.LogSanitizer;
 import io.sluicemq.management.http.route.ApiException;
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
@@ -25,6 +26,7 @@ import org.jspecify.annotations.Nullable;
 final class HttpAuthenticator {
 
     private static final int MAX_CACHED = 1000;
+    private static final int MAX_CLAIMED_CHARACTERS = 255;
     private static final String BASIC = "basic ";
     private static final String BEARER = "bearer ";
 
@@ -103,6 +105,17 @@ final class HttpAuthenticator {
             }
         }
         throw malformed();
+    }
+
+    /** Returns the name in the header without verifying it; empty if there is none, as for a token. */
+    static String claimedUser(@Nullable String authorization) {
+        try {
+            return authorization == null
+                    ? ""
+                    : LogSanitizer.sanitize(credentials(authorization).name(), MAX_CLAIMED_CHARACTERS);
+        } catch (ApiException e) {
+            return ""; // the leader reports the error
+        }
     }
 
     private static ApiException malformed() {

@@ -3,7 +3,9 @@ package io.sluicemq.management.http;
 import io.sluicemq.base.resource.ConnectionTable;
 import io.sluicemq.base.resource.Holder;
 import io.sluicemq.base.resource.Resource;
+import io.sluicemq.base.resource.ResourceLedger;
 import io.sluicemq.base.resource.ResourceUsage;
+import io.sluicemq.base.resource.Share;
 import java.io.IOException;
 import java.net.InetSocketAddress;
 import java.nio.channels.SelectableChannel;
@@ -28,14 +30,14 @@ final class HttpConnectionLimiter implements SelectorManager.AcceptListener, Con
     private final ConnectionTable table;
     private final Map<Object, ConnectionTable.Entry> entries = new ConcurrentHashMap<>();
     /** Some connections always remain evictable, so that slow requests cannot keep a probe out. */
-    private final Semaphore protections;
+    private final ResourceLedger protections;
     private final Semaphore available = new Semaphore(0);
     private final Runnable onAvailable = available::release;
     private volatile boolean full;
 
     HttpConnectionLimiter(int maxConnections) {
         table = new ConnectionTable(Resource.HTTP_CONNECTIONS, maxConnections, maxConnections, GRACE, System::nanoTime);
-        protections = new Semaphore(Math.max(1, maxConnections * 3 / 4));
+        protections = new ResourceLedger(Resource.HTTP_CONNECTIONS, Math.max(1, maxConnections * 3 / 4));
     }
 
     ResourceUsage usage() {
@@ -116,12 +118,13 @@ final class HttpConnectionLimiter implements SelectorManager.AcceptListener, Con
         }
     }
 
-    /** Keeps the connection of an authorized request open until its response is complete, if possible. */
-    void protect(Request request) {
+    /** Keeps the connection of an authorized request open until its response is complete, if its holder's share allows that. */
+    void protect(Request request, Holder client) {
+        Share share = protections.share(client);
         EndPoint socket = socketOf(request.getConnectionMetaData().getConnection());
-        if (entries.get(socket.getTransport()) instanceof ConnectionTable.Entry entry && protections.tryAcquire()) {
+        if (entries.get(socket.getTransport()) instanceof ConnectionTable.Entry entry && share.tryAcquire(1)) {
             entry.awaitBroker();
-            Request.addCompletionListener(request, _ -> protections.release());
+            Request.addCompletionListener(request, _ -> share.release(1));
         }
     }
 

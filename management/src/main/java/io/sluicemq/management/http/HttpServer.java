@@ -5,12 +5,14 @@ import io.sluicemq.base.LogEvent;
 import io.sluicemq.base.option.HostPort;
 import io.sluicemq.base.resource.Holder;
 import io.sluicemq.base.resource.Resource;
-import io.sluicemq.base.resource.ResourceLedger;
+import io.sluicemq.base.resource.ResourceRegistry;
 import io.sluicemq.base.resource.ResourceUsage;
 import io.sluicemq.base.resource.Share;
 import io.sluicemq.management.http.route.ApiException;
 import io.sluicemq.management.http.route.ApiRequest;
 import io.sluicemq.management.http.route.ApiResponse;
+import io.sluicemq.management.http.route.ManagementShares;
+import io.sluicemq.management.http.route.ManagementShares.Lease;
 import java.io.IOException;
 import java.io.InputStream;
 import java.net.InetAddress;
@@ -27,7 +29,6 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.Executors;
-import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Supplier;
 import org.eclipse.jetty.http.HttpField;
@@ -73,9 +74,10 @@ public final class HttpServer implements AutoCloseable {
     private static final long START_TIMEOUT_MILLIS = 10_000;
     private static final long MAX_DISCARD_BYTES = 64L << 20;
     private static final int MAX_HEADER_BYTES = 16 << 10;
-    /** The largest body memory budget, as a multiple of the maximum body size. */
-    private static final int MAX_BUFFERED_BODIES = 8;
-    private static final long PERMIT_TIMEOUT_SECONDS = 2;
+    private static final long MAX_WAIT_NANOS = TimeUnit.SECONDS.toNanos(2);
+
+    /** A response of this size counts as part of its connection. */
+    private static final int SMALL_RESPONSE_BYTES = 16 << 10;
 
     private final HttpOptions options;
     private final ServerSocketChannel socket;
@@ -87,28 +89,22 @@ public final class HttpServer implements AutoCloseable {
     private volatile @Nullable Server server;
     private volatile boolean closed;
     private final HttpConnectionLimiter connections;
-    private final ResourceLedger requestPermits;
-    private final ResourceLedger bodyMemory;
+    private final ManagementShares shares;
     private final Map<Connection, Scheduler.Task> timeouts = new ConcurrentHashMap<>();
     /** Null for plain HTTP; guarded by this. */
     private SslContextFactory.@Nullable Server sslFactory;
     /** Guarded by this. */
     private HttpOptions.@Nullable Tls tls;
 
-    private HttpServer(HttpOptions options, ServerSocketChannel socket, @Nullable SocketChannel firstClient,
+    private HttpServer(HttpOptions options, ManagementShares shares, ServerSocketChannel socket,
+            @Nullable SocketChannel firstClient,
             Supplier<HttpApi.Responder> routes) {
         this.options = options;
         this.socket = socket;
         this.firstClient = firstClient;
         this.tls = options.tls();
-        this.requestPermits = new ResourceLedger(Resource.HTTP_CONNECTIONS, options.maxRequests());
+        this.shares = shares;
         this.connections = new HttpConnectionLimiter(options.maxConnections());
-        // Parsing needs about six times a body's size. Small requests must fit beside one of the maximum size,
-        // within the seven eighths that one user can take.
-        long largest = options.maxRequestBytes();
-        this.bodyMemory = new ResourceLedger(Resource.HTTP_CONNECTIONS,
-                Math.clamp(Runtime.getRuntime().maxMemory() / 32, largest + largest / 3,
-                        MAX_BUFFERED_BODIES * largest));
         this.starter = Thread.ofPlatform().daemon().name("sluicemq-http-start").unstarted(() -> start(routes));
     }
 
@@ -118,7 +114,8 @@ public final class HttpServer implements AutoCloseable {
      * @param routes called once, on the starter thread
      * @throws IOException if the port cannot be bound
      */
-    public static HttpServer open(HttpOptions options, Supplier<HttpApi.Responder> routes) throws IOException {
+    public static HttpServer open(HttpOptions options, ManagementShares shares, Supplier<HttpApi.Responder> routes)
+            throws IOException {
         ServerSocketChannel socket = ServerSocketChannel.open();
         try {
             socket.setOption(StandardSocketOptions.SO_REUSEADDR, true);
@@ -131,7 +128,7 @@ public final class HttpServer implements AutoCloseable {
             socket.close();
             throw e;
         }
-        HttpServer opened = new HttpServer(options, socket, null, routes);
+        HttpServer opened = new HttpServer(options, shares, socket, null, routes);
         opened.starter.start();
         return opened;
     }
@@ -139,7 +136,9 @@ public final class HttpServer implements AutoCloseable {
     /** Like {@link #open}, on a bound Unix domain socket whose clients are all administrators. */
     public static HttpServer onAdminSocket(HttpOptions options, ServerSocketChannel socket, SocketChannel firstClient,
             Supplier<HttpApi.Responder> routes) {
-        HttpServer opened = new HttpServer(options, socket, Objects.requireNonNull(firstClient), routes);
+        // No client of the HTTP port can keep an operator from sending a request.
+        var shares = new ManagementShares(new ResourceRegistry(), options.maxRequests(), options.maxRequestBytes());
+        HttpServer opened = new HttpServer(options, shares, socket, Objects.requireNonNull(firstClient), routes);
         opened.starter.start();
         return opened;
     }
@@ -342,7 +341,7 @@ public final class HttpServer implements AutoCloseable {
                 resetTimeout(request, true);
             }
             try {
-                result = respond(request, body);
+                result = body.charge(respond(request, body));
             } catch (ApiException e) {
                 result = e.toResponse();
             } finally {
@@ -354,6 +353,7 @@ public final class HttpServer implements AutoCloseable {
             try {
                 HttpResponseWriter.send(request, response, callback, body.discard(result));
             } catch (IOException e) {
+                result.abandon();
                 callback.failed(new EofException(e)); // the connection is gone, which Jetty need not log
             }
             return true;
@@ -366,10 +366,10 @@ public final class HttpServer implements AutoCloseable {
         private final Request request;
         private final long length;
         private final InputStream in;
-        private @Nullable Share permits;
-        private boolean hasPermit;
-        private @Nullable Share memory;
-        private long reservedBytes;
+        /** Null until the request is admitted, as is the next field. */
+        private @Nullable Holder holder;
+        private @Nullable Lease permit;
+        private @Nullable Lease memory;
         private boolean read;
 
         RequestBody(Request request) {
@@ -392,49 +392,54 @@ public final class HttpServer implements AutoCloseable {
 
         @Override
         public void admit(@Nullable String user) {
-            connections.protect(request);
-            permits = requestPermits.share(user == null ? source() : new Holder(null, Holder.Kind.USER, user));
-            acquirePermit();
+            admitAs(user == null ? source() : ManagementShares.user(user));
         }
 
-        private void acquirePermit() {
-            acquire(Objects.requireNonNull(permits), 1, "too many concurrent HTTP requests");
-            hasPermit = true;
+        @Override
+        public void admitUnverified(String user) {
+            admitAs(user.isEmpty() ? source() : source().user(user));
+        }
+
+        private void admitAs(Holder client) {
+            holder = client;
+            connections.protect(request, client);
+            permit = acquire(Resource.HTTP_REQUESTS, 1);
         }
 
         private Holder source() {
             return Holder.source(Holder.sourceAddress(String.valueOf(Request.getRemoteAddr(request))));
         }
 
-        private static void acquire(Share share, long amount, String busyReason) {
-            long deadline = System.nanoTime() + TimeUnit.SECONDS.toNanos(PERMIT_TIMEOUT_SECONDS);
-            Semaphore available = new Semaphore(0);
-            Runnable onAvailable = available::release;
-            try {
-                while (!share.acquireOrWait(amount, onAvailable)) {
-                    if (!available.tryAcquire(deadline - System.nanoTime(), TimeUnit.NANOSECONDS)) {
-                        throw ApiException.busy(busyReason);
-                    }
-                }
-            } catch (InterruptedException e) {
-                throw ApiException.interrupted();
-            } finally {
-                share.ledger().cancelWait(onAvailable);
-            }
+        private Share shareOf(Resource resource) {
+            return shares.of(resource, holder == null ? source() : holder);
         }
 
-        private void releasePermit() {
-            if (hasPermit) {
-                hasPermit = false;
-                Objects.requireNonNull(permits).release(1);
+        /** One scrape may exceed the capacity, so that the metrics can show who has exhausted it. */
+        private Lease acquire(Resource resource, long amount) {
+            Share share = shareOf(resource);
+            boolean firstScrape = request.getHttpURI().getPath().equals("/metrics") && share.used() == 0
+                    && share.ledger().used() <= share.ledger().capacity();
+            return firstScrape ? new Lease(share).resize(amount) : new Lease(share).acquire(amount, MAX_WAIT_NANOS);
+        }
+
+        /** Charges a response until the client has read it. Only a query is refused, because it has changed nothing. */
+        ApiResponse charge(ApiResponse result) {
+            long bytes = result.unchargedBytes();
+            if (bytes > SMALL_RESPONSE_BYTES && holder != null) {
+                Lease response = request.getMethod().equals("GET") || request.getMethod().equals("HEAD")
+                        ? acquire(Resource.HTTP_RESPONSE_MEMORY, bytes)
+                        : new Lease(shareOf(Resource.HTTP_RESPONSE_MEMORY)).resize(bytes);
+                Request.addCompletionListener(request, _ -> response.close());
             }
+            return result;
         }
 
         void release() {
-            releasePermit();
-            if (reservedBytes > 0) {
-                Objects.requireNonNull(memory).release(reservedBytes);
-                reservedBytes = 0;
+            if (permit != null) {
+                permit.close();
+            }
+            if (memory != null) {
+                memory.close();
             }
         }
 
@@ -446,21 +451,20 @@ public final class HttpServer implements AutoCloseable {
             if (request.getLength() > options.maxRequestBytes()) {
                 throw tooLarge();
             }
-            boolean admitted = hasPermit;
-            releasePermit(); // a slow upload must not block other requests
+            if (permit != null) {
+                permit.close(); // a slow upload must not block other requests
+            }
             byte[] bytes = readFully();
             resetTimeout(request, true);
-            if (admitted) {
-                acquirePermit();
+            if (permit != null) {
+                permit.acquire(1, MAX_WAIT_NANOS);
             }
             return bytes;
         }
 
         private byte[] readFully() {
             long wanted = Math.min(length, options.maxRequestBytes());
-            memory = bodyMemory.share(permits == null ? source() : permits.holder());
-            acquire(memory, wanted, "memory limit for HTTP request bodies reached");
-            reservedBytes = wanted;
+            memory = acquire(Resource.HTTP_REQUEST_MEMORY, wanted);
             try {
                 byte[] bytes = in.readNBytes(options.maxRequestBytes() + 1);
                 if (bytes.length > options.maxRequestBytes()) {

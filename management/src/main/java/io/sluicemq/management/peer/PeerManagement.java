@@ -7,43 +7,42 @@ import io.sluicemq.api.admin.OperationRejectedException;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.base.AuditLogger;
 import io.sluicemq.base.LogEvent;
+import io.sluicemq.base.resource.Holder;
 import io.sluicemq.base.resource.Resource;
-import io.sluicemq.base.resource.ResourceLedger;
 import io.sluicemq.management.http.route.ApiException;
+import io.sluicemq.management.http.route.ManagementShares;
+import io.sluicemq.management.http.route.ManagementShares.Lease;
 import java.util.List;
 import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
-import java.util.concurrent.Semaphore;
 import java.util.function.UnaryOperator;
 
 /** Runs each request on a virtual thread, so that its handler can wait without delaying an event loop. */
 public final class PeerManagement implements ManagementService, AutoCloseable {
 
-    private static final int MAX_RUNNING_REQUESTS = 4;
-    /** One user can take 16 of them. */
-    private static final int MAX_OPERATIONS = 19;
-
     private final ExecutorService executor = Executors.newVirtualThreadPerTaskExecutor();
     private final AuditLogger refusals = new AuditLogger(LogEvent.ACCESS_REFUSED, "access");
-    private final PeerRequest.Permits permits =
-            new PeerRequest.Permits(new Semaphore(MAX_RUNNING_REQUESTS, true),
-                    new ResourceLedger(Resource.HTTP_CONNECTIONS, MAX_OPERATIONS));
+    private final ManagementShares shares;
     private final BrokerAdmin admin;
     private final ArtemisRequests artemis;
     private final ActiveMqRequests activeMq;
 
     /** @param filters translates a filter in Artemis' syntax to a JMS selector */
-    public PeerManagement(BrokerAdmin admin, String brokerId, String version, UnaryOperator<String> filters) {
+    public PeerManagement(BrokerAdmin admin, ManagementShares shares, String brokerId, String version,
+            UnaryOperator<String> filters) {
         this.admin = admin;
+        this.shares = shares;
         this.artemis = new ArtemisRequests(brokerId, version, filters, System.currentTimeMillis());
         this.activeMq = new ActiveMqRequests(brokerId);
     }
 
     @Override
     public CompletableFuture<Response> handle(AdminCaller caller, String virtualHost, Message message) {
-        PeerRequest request = new PeerRequest(admin, caller, virtualHost, message, refusals, permits);
+        Holder user = ManagementShares.user(caller.user().name());
+        PeerRequest request = new PeerRequest(admin, caller, virtualHost, message, refusals, new PeerRequest.Permits(
+                new Lease(shares.of(Resource.MANAGEMENT_QUERIES, user)), shares.of(Resource.MESSAGE_OPERATIONS, user)));
         boolean core = !message.address().startsWith("ActiveMQ.");
         return CompletableFuture.supplyAsync(() -> {
             try {

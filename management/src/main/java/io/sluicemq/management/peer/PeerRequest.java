@@ -17,10 +17,9 @@ import io.sluicemq.api.message.RemovalReason;
 import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
 import io.sluicemq.api.users.AdminRole;
 import io.sluicemq.base.AuditLogger;
-import io.sluicemq.base.resource.Holder;
-import io.sluicemq.base.resource.ResourceLedger;
 import io.sluicemq.base.resource.Share;
 import io.sluicemq.management.http.route.ApiException;
+import io.sluicemq.management.http.route.ManagementShares.Lease;
 import java.util.Comparator;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -28,7 +27,6 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
-import java.util.concurrent.Semaphore;
 import java.util.function.Function;
 import java.util.function.Predicate;
 import java.util.function.ToLongFunction;
@@ -43,10 +41,10 @@ record PeerRequest(
     /**
      * Bounds the memory of all requests together.
      *
-     * @param requests one for each request that is building its reply; the others wait
+     * @param query held while the request builds its reply; the others wait
      * @param operations one for each operation on messages, which may take long; the others fail
      */
-    record Permits(Semaphore requests, ResourceLedger operations) {}
+    record Permits(Lease query, Share operations) {}
 
     /** The maximum number of messages that one request returns, as replies or in a list. */
     static final int MAX_MESSAGES = 1000;
@@ -77,11 +75,8 @@ record PeerRequest(
     /** Runs the handler once the request has its permit. */
     <T> T serve(Function<PeerRequest, T> handler) {
         require(AdminRole.MONITOR);
-        permits.requests.acquireUninterruptibly();
-        try {
+        try (Lease _ = permits.query.acquire(1, Long.MAX_VALUE)) {
             return handler.apply(this);
-        } finally {
-            permits.requests.release();
         }
     }
 
@@ -130,18 +125,18 @@ record PeerRequest(
     /** Returns the number of messages that the action has applied to. */
     long apply(String queue, MessageSelection selection, MessageAction action) {
         require(AdminRole.OPERATOR);
-        Share operations = permits.operations.share(new Holder(null, Holder.Kind.USER, caller.user().id()));
+        Share operations = permits.operations;
         if (!operations.tryAcquire(1)) {
             throw new IllegalStateException("too many operations on messages are running");
         }
         MessageOperationStatus status;
-        permits.requests.release(); // a blocked move must not delay other connections
+        permits.query.close(); // a blocked move must not delay other connections
         try {
             status = await(admin.apply(caller, virtualHost, queue, selection, action));
         } finally {
             operations.release(1);
-            permits.requests.acquireUninterruptibly();
         }
+        permits.query.acquire(1, Long.MAX_VALUE);
         if (status.error() instanceof BrokerError error) {
             throw new IllegalStateException(
                     "stopped after " + status.processed() + " messages: " + ApiException.of(error).getMessage());
@@ -153,7 +148,8 @@ record PeerRequest(
     List<MessageView> browse(String queue, MessageSelection selection, int maxBodyBytes) {
         require(AdminRole.OPERATOR);
         MessageAdmin.Page page = await(admin.browse(
-                caller, virtualHost, queue, new MessageAdmin.Browse(selection.first(MAX_MESSAGES + 1), maxBodyBytes)));
+                caller, virtualHost, queue,
+                new MessageAdmin.Browse(selection.first(MAX_MESSAGES + 1), maxBodyBytes).upTo(4L * MAX_REPLY_BYTES)));
         checkSize(page.messages().size(), page.messages().stream().mapToLong(each -> each.message().sizeBytes()).sum());
         return page.messages();
     }

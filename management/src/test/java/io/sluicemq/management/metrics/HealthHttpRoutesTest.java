@@ -11,8 +11,10 @@ import io.sluicemq.api.auth.Authenticator.Peer;
 import io.sluicemq.api.users.AccountDirectory;
 import io.sluicemq.api.users.AccountKind;
 import io.sluicemq.api.users.UserDirectory;
+import io.sluicemq.base.resource.ResourceRegistry;
 import io.sluicemq.management.http.HttpApi;
 import io.sluicemq.management.http.route.ApiResponse;
+import io.sluicemq.management.http.route.ManagementShares;
 import java.lang.reflect.Proxy;
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
@@ -57,7 +59,8 @@ class HealthHttpRoutesTest {
                 "identityProviders", List.of(), "users", users, "provisioning", of(ProvisioningAdmin.class, Map.of())));
         HttpApi api = new HttpApi(
                 asked, server, new HealthHttpRoutes(asked, server, Duration.ofMillis(50)).routes(),
-                List.of(), Duration.ofSeconds(1), null, false);
+                List.of(), new ManagementShares(new ResourceRegistry(), 32, 1 << 20), Duration.ofSeconds(1), null,
+                false);
         return api.respond(new HttpApi.Request(
                 "GET", path, Map.of(), Map.of(), HttpApi.Body.NONE, new Peer("192.0.2.1:1", false)));
     }

@@ -26,6 +26,17 @@ class SourceConventionsTest {
         assertThat(unused).isEmpty();
     }
 
+    /** A pool of its own would have no holder and no metric. The two exceptions report theirs as resources. */
+    @Test
+    void shouldTakeEverySlotOfManagementFromAShare() {
+        Pattern pool = Pattern
+                .compile("new (Semaphore|ResourceLedger|ThreadPoolExecutor|\\w*BlockingQueue)\\b|newFixedThreadPool");
+        assertThat(SourceTree.sources("management", "src/main/java"))
+                .filteredOn(file -> pool.matcher(SourceTree.read(file)).find())
+                .extracting(file -> file.getFileName().toString())
+                .containsExactlyInAnyOrder("ManagementShares.java", "HttpConnectionLimiter.java");
+    }
+
     @Test
     void shouldTellUnusedImportsFromUsedOnes() {
         String source = """

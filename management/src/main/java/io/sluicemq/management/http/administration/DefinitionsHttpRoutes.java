@@ -11,6 +11,7 @@ import io.sluicemq.api.topology.TopologyOperations.ExchangeSpec;
 import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
 import io.sluicemq.api.users.AdminRole;
 import io.sluicemq.api.users.UserView;
+import io.sluicemq.base.resource.Resource;
 import io.sluicemq.management.http.resource.AddressHttpRoutes;
 import io.sluicemq.management.http.resource.ExchangeHttpRoutes;
 import io.sluicemq.management.http.route.ApiException;
@@ -18,12 +19,14 @@ import io.sluicemq.management.http.route.ApiJson;
 import io.sluicemq.management.http.route.ApiRequest;
 import io.sluicemq.management.http.route.ApiResponse;
 import io.sluicemq.management.http.route.HttpRoute;
+import io.sluicemq.management.http.route.ManagementShares.Lease;
 import io.sluicemq.management.http.route.ShardRequests;
 import java.util.Collection;
 import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
-import java.util.concurrent.Semaphore;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.locks.ReentrantLock;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
@@ -44,8 +47,8 @@ public final class DefinitionsHttpRoutes {
     private final BrokerAdmin broker;
     private final ServerAdmin server;
     private final UserHttpRoutes users;
-    /** Definitions are held in memory as a whole. */
-    private final Semaphore oneAtATime = new Semaphore(1, true);
+    /** An export must not see half of an import. No client can delay the holder of this lock. */
+    private final ReentrantLock oneAtATime = new ReentrantLock(true);
 
     public DefinitionsHttpRoutes(BrokerAdmin broker, ServerAdmin server, UserHttpRoutes users) {
         this.broker = broker;
@@ -90,11 +93,17 @@ public final class DefinitionsHttpRoutes {
 
     private HttpRoute.Handler exclusive(HttpRoute.Handler handler) {
         return call -> {
-            call.acquire(oneAtATime, "another import or export of definitions is in progress");
-            try {
-                return handler.handle(call);
-            } finally {
-                oneAtATime.release();
+            try (Lease _ = call.acquire(Resource.MANAGEMENT_IMPORTS, 1)) {
+                if (!oneAtATime.tryLock(call.maxWaitNanos(), TimeUnit.NANOSECONDS)) {
+                    throw ApiException.busy("another import or export of definitions is in progress");
+                }
+                try {
+                    return handler.handle(call);
+                } finally {
+                    oneAtATime.unlock();
+                }
+            } catch (InterruptedException e) {
+                throw ApiException.interrupted();
             }
         };
     }

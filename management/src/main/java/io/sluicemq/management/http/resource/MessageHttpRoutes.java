@@ -2,6 +2,7 @@ package io.sluicemq.management.http.resource;
 
 import io.sluicemq.api.admin.BrokerAdmin;
 import io.sluicemq.api.admin.BrokerAdmin.GetMode;
+import io.sluicemq.api.admin.MessageAdmin;
 import io.sluicemq.api.admin.MessageAdmin.Browse;
 import io.sluicemq.api.admin.MessageAdmin.Page;
 import io.sluicemq.api.admin.MessageSelection;
@@ -13,11 +14,13 @@ import io.sluicemq.api.users.AdminRole;
 import io.sluicemq.base.AuditLogger;
 import io.sluicemq.base.ImmutableCopy;
 import io.sluicemq.base.LogEvent;
+import io.sluicemq.base.resource.Resource;
 import io.sluicemq.management.http.route.ApiException;
 import io.sluicemq.management.http.route.ApiJson;
 import io.sluicemq.management.http.route.ApiRequest;
 import io.sluicemq.management.http.route.ApiResponse;
 import io.sluicemq.management.http.route.HttpRoute;
+import io.sluicemq.management.http.route.ManagementShares.Lease;
 import java.io.ByteArrayInputStream;
 import java.io.IOException;
 import java.io.InputStream;
@@ -29,10 +32,11 @@ import java.util.List;
 import java.util.Objects;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeUnit;
 import java.util.function.BooleanSupplier;
 import java.util.function.Function;
+import java.util.function.LongFunction;
+import java.util.function.Predicate;
 import java.util.function.Supplier;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
@@ -48,6 +52,12 @@ public final class MessageHttpRoutes {
     private static final int MAX_BODY_BYTES = 1 << 20;
     private static final int DEFAULT_BODY_BYTES = 50_000;
     private static final int PIECE_BYTES = 256 << 10;
+    private static final int EXPORT_PAGE_BYTES = 512 << 10;
+
+    /** A download holds a few pieces of its body, and an export its first and its current page. */
+    private static final int DOWNLOAD_BYTES = 4 * PIECE_BYTES;
+    private static final int EXPORT_BYTES = 2 * (EXPORT_PAGE_BYTES + ExportedMessageCodec.FIRST_LINE_BYTES);
+
     private static final long SETTLE_TIMEOUT_SECONDS = 10;
 
     /** A request with a cursor ends after about this time, so that its client can report progress. */
@@ -56,13 +66,6 @@ public final class MessageHttpRoutes {
     private static final String BODY = "`encoding` (auto or base64), `truncate` (bytes of each body)";
 
     private final BrokerAdmin broker;
-
-    /** Each response holds up to 16 MiB until the client has read it; together they may use a sixteenth of the heap. */
-    private final Semaphore messageResponses =
-            new Semaphore(Math.clamp(Runtime.getRuntime().maxMemory() / (256L << 20), 1, 32), true);
-
-    /** Each download holds a few pieces of its body. */
-    private final Semaphore downloads = new Semaphore(4, true);
 
     public MessageHttpRoutes(BrokerAdmin broker) {
         this.broker = broker;
@@ -103,9 +106,10 @@ public final class MessageHttpRoutes {
                         + " reject_requeue_false");
         };
         if (mode == GetMode.REQUEUE) {
-            return messages(call, () -> broker.get(
-                    call.actor(), call.virtualHost(), call.path("name"), count(call), mode, bytesToLoad(call)),
-                    views -> views, null);
+            return messages(call,
+                    maxBytes -> broker.get(call.actor(), call.virtualHost(), call.path("name"), count(call),
+                            mode, bytesToLoad(call), maxBytes, _ -> CompletableFuture.completedFuture(true)),
+                    views -> views, _ -> false, null);
         }
         return consume(call, mode);
     }
@@ -115,9 +119,9 @@ public final class MessageHttpRoutes {
         var fetched = new CompletableFuture<List<MessageView>>();
         var sent = new CompletableFuture<Boolean>();
         var settled = new CompletableFuture<Boolean>();
-        ApiResponse.BodyWriter body = Objects.requireNonNull(messages(call, () -> {
+        ApiResponse.BodyWriter body = Objects.requireNonNull(messages(call, maxBytes -> {
             broker.get(call.actor(), call.virtualHost(), call.path("name"), count(call), mode, bytesToLoad(call),
-                    views -> fetched.complete(views) ? sent : CompletableFuture.completedFuture(false))
+                    maxBytes, views -> fetched.complete(views) ? sent : CompletableFuture.completedFuture(false))
                     .whenComplete((_, failure) -> {
                         settled.complete(true);
                         if (failure != null) {
@@ -125,7 +129,7 @@ public final class MessageHttpRoutes {
                         }
                     });
             return fetched;
-        }, views -> views, null).writer());
+        }, views -> views, _ -> false, null).writer());
         return ApiResponse.chunkedJson(new ApiResponse.ConfirmedBody() {
             @Override
             public void writeTo(OutputStream out) throws IOException {
@@ -146,10 +150,14 @@ public final class MessageHttpRoutes {
         Browse request = new Browse(selection(call).first(count(call)), Objects.requireNonNullElse(after, ""),
                 call.bodyNumber("offset", 0, Integer.MAX_VALUE, 0), 0, bytesToLoad(call),
                 after == null ? Duration.ofDays(1) : PAGE_DURATION);
-        return messages(call, () -> browse(call, request), Page::messages, after == null
-                ? null
-                : page -> ApiJson.object().put("next", page.next()).put("examined", page.examined())
-                        .put("unreadable", page.unreadable()));
+        // Without a cursor, the client could not tell that a page has ended early.
+        Predicate<Page> endedEarly =
+                page -> after == null && page.next() != null && page.messages().size() < count(call);
+        return messages(call, maxBytes -> browse(call, request.upTo(maxBytes)), Page::messages, endedEarly,
+                after == null
+                        ? null
+                        : page -> ApiJson.object().put("next", page.next()).put("examined", page.examined())
+                                .put("unreadable", page.unreadable()));
     }
 
     private CompletableFuture<Page> browse(ApiRequest call, Browse request) {
@@ -171,46 +179,67 @@ public final class MessageHttpRoutes {
     /**
      * Validates the request first, because {@code read} may remove the messages from their queue.
      *
+     * @param read is given the memory that the user's share has for messages
+     * @param endedEarly whether to read again, once the memory for a full page is available
      * @param envelope returns the object that has the messages as its {@code items}; null for a plain array
      */
     private <T> ApiResponse messages(
-            ApiRequest call, Supplier<CompletableFuture<T>> read, Function<T, List<MessageView>> items,
-            @Nullable Function<T, ObjectNode> envelope) {
+            ApiRequest call, LongFunction<CompletableFuture<T>> read, Function<T, List<MessageView>> items,
+            Predicate<T> endedEarly, @Nullable Function<T, ObjectNode> envelope) {
         boolean base64 = switch (call.text("encoding", "auto")) {
             case "auto" -> false;
             case "base64" -> true;
             default -> throw ApiException.badRequest("encoding is '" + call.text("encoding")
                     + "': expected auto or base64");
         };
-        return respondChunked(call, messageResponses, ApiResponse.JSON, read, (result, out) -> {
-            ApiJson.writeItems(out, envelope == null ? null : envelope.apply(result), items.apply(result),
-                    each -> MessageJsonCodec.json(each, base64, truncate(call)));
-        });
+        // The last message may exceed the page, and one message at a time is encoded.
+        long spareBytes = 2L * bytesToLoad(call);
+        Lease memory = call.acquire(Resource.HTTP_RESPONSE_MEMORY, spareBytes);
+        try {
+            long maxBytes = memory.acquireUpTo(MessageAdmin.MAX_PAGE_BYTES);
+            T loaded = call.await(read.apply(Math.max(1, maxBytes)));
+            if (maxBytes < MessageAdmin.MAX_PAGE_BYTES && endedEarly.test(loaded)) {
+                loaded = null;
+                memory.resize(0).acquire(spareBytes + MessageAdmin.MAX_PAGE_BYTES, call.maxWaitNanos());
+                loaded = call.await(read.apply(MessageAdmin.MAX_PAGE_BYTES));
+            }
+            T result = loaded;
+            memory.resize(spareBytes / 2
+                    + items.apply(result).stream().mapToLong(each -> each.message().memoryBytes()).sum());
+            return respondChunked(memory, ApiResponse.JSON,
+                    out -> ApiJson.writeItems(out, envelope == null ? null : envelope.apply(result),
+                            items.apply(result),
+                            each -> MessageJsonCodec.json(each, base64, truncate(call))));
+        } catch (RuntimeException e) {
+            memory.close();
+            throw e;
+        }
     }
 
     private interface ResultWriter<T> {
         void write(T result, OutputStream out) throws IOException;
     }
 
-    /** Holds a permit until the response has been written. A later failure aborts the response. */
     private static <T> ApiResponse respondChunked(
-            ApiRequest call, Semaphore permits, String contentType, Supplier<CompletableFuture<T>> read,
+            ApiRequest call, long memoryBytes, String contentType, Supplier<CompletableFuture<T>> read,
             ResultWriter<T> writer) {
-        call.acquire(permits, "too many concurrent requests for messages");
-        T result;
+        Lease memory = call.acquire(Resource.HTTP_RESPONSE_MEMORY, memoryBytes);
         try {
-            result = call.await(read.get());
+            T result = call.await(read.get());
+            return respondChunked(memory, contentType, out -> writer.write(result, out));
         } catch (RuntimeException e) {
-            permits.release();
+            memory.close();
             throw e;
         }
+    }
+
+    /** Holds the memory until the response has been written. A later failure aborts the response. */
+    static ApiResponse respondChunked(Lease memory, String contentType, ApiResponse.BodyWriter writer) {
         return ApiResponse.chunked(contentType, out -> {
-            try {
-                writer.write(result, out);
+            try (memory) {
+                writer.writeTo(out);
             } catch (ApiException e) {
                 throw new IOException(e.getMessage(), e);
-            } finally {
-                permits.release();
             }
         });
     }
@@ -243,7 +272,8 @@ public final class MessageHttpRoutes {
     }
 
     private ApiResponse download(ApiRequest call) {
-        return respondChunked(call, downloads, "application/octet-stream", () -> readBody(call, call.path("id"), 0),
+        return respondChunked(call, DOWNLOAD_BYTES, "application/octet-stream",
+                () -> readBody(call, call.path("id"), 0),
                 (view, out) -> {
                     DecodedMessage decoded = view.message().format().decode(view.message(), view.bodyBytes(), 0);
                     if (decoded.wholeBody() instanceof DecodedMessage.BodyCopier copier) {
@@ -286,10 +316,11 @@ public final class MessageHttpRoutes {
         String after = call.textOrNull("after");
         MessageSelection selection = selection(call).first(MAX_MESSAGES);
         Function<String, CompletableFuture<Page>> read = cursor -> browse(
-                call, new Browse(selection, cursor, 0, 0, ExportedMessageCodec.FIRST_LINE_BYTES, PAGE_DURATION));
+                call, new Browse(selection, cursor, 0, 0, ExportedMessageCodec.FIRST_LINE_BYTES, PAGE_DURATION,
+                        EXPORT_PAGE_BYTES));
         long endNanos = System.nanoTime() + PAGE_DURATION.toNanos();
         Supplier<CompletableFuture<Page>> first = () -> read.apply(Objects.requireNonNullElse(after, ""));
-        return respondChunked(call, messageResponses, "application/jsonl", first, (start, out) -> {
+        return respondChunked(call, EXPORT_BYTES, "application/jsonl", first, (start, out) -> {
             AuditLogger.logChange(LogEvent.ADMIN_ACTION, call.actor().toString(), "exported messages of the queue '"
                     + call.path("name") + "' in vhost '" + call.virtualHost() + "'");
             BooleanSupplier mustEnd = () -> after != null && System.nanoTime() - endNanos > 0;

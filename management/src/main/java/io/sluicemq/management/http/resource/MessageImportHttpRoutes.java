@@ -6,13 +6,13 @@ import io.sluicemq.api.admin.MessageOperationStatus;
 import io.sluicemq.api.message.BodyStore;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.users.AdminRole;
-import io.sluicemq.base.resource.Holder;
-import io.sluicemq.base.resource.SharingRule;
+import io.sluicemq.base.resource.Resource;
 import io.sluicemq.management.http.route.ApiException;
 import io.sluicemq.management.http.route.ApiJson;
 import io.sluicemq.management.http.route.ApiRequest;
 import io.sluicemq.management.http.route.ApiResponse;
 import io.sluicemq.management.http.route.HttpRoute;
+import io.sluicemq.management.http.route.ManagementShares.Lease;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
@@ -20,7 +20,6 @@ import java.util.Map;
 import java.util.UUID;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
-import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
@@ -28,7 +27,6 @@ import org.jspecify.annotations.Nullable;
 /** Imports the lines of an export file. A body that is larger than one request continues in the next. */
 public final class MessageImportHttpRoutes {
 
-    private static final int MAX_UPLOADS = 16;
     private static final long UPLOAD_TIMEOUT_SECONDS = 60;
 
     /** Shorter than the time to respond, so that a client always learns how many messages were imported. */
@@ -36,13 +34,12 @@ public final class MessageImportHttpRoutes {
 
     private record Upload(Message message, Predicate<byte[]> validator, BodyUpload body, int missingBytes) {}
 
+    private record SuspendedUpload(Upload upload, Lease operation) {}
+
     private final BrokerAdmin broker;
 
     /** The incomplete messages, by a random ID, the virtual host and the queue. */
-    private final Map<List<String>, Upload> uploads = new ConcurrentHashMap<>();
-
-    /** A line with many headers may need much memory to parse. */
-    private final Semaphore parsing = new Semaphore(2, true);
+    private final Map<List<String>, SuspendedUpload> uploads = new ConcurrentHashMap<>();
 
     public MessageImportHttpRoutes(BrokerAdmin broker) {
         this.broker = broker;
@@ -62,7 +59,7 @@ public final class MessageImportHttpRoutes {
         if (broker.queue(call.virtualHost(), call.path("name")).isEmpty()) {
             throw call.notFound("queue");
         }
-        call.acquire(parsing, "too many concurrent imports");
+        Lease parsing = call.acquire(Resource.MANAGEMENT_IMPORTS, 1);
         Import work = new Import(call);
         try {
             work.readAll();
@@ -71,7 +68,7 @@ public final class MessageImportHttpRoutes {
             return ApiResponse.of(e.status(), ApiJson.object().put("error", e.error()).put("imported", work.imported)
                     .put("reason", e.getMessage()));
         } finally {
-            parsing.release();
+            parsing.close();
             if (work.upload != null) {
                 work.upload.body.close();
             }
@@ -92,7 +89,7 @@ public final class MessageImportHttpRoutes {
         }
 
         void readAll() {
-            if (call.query("upload") instanceof String id && (upload = uploads.remove(key(call, id))) == null) {
+            if (call.query("upload") instanceof String id && (upload = take(key(call, id))) == null) {
                 throw ApiException.notFound("the upload has expired; send the whole message again");
             }
             byte[] lines = call.body();
@@ -177,22 +174,25 @@ public final class MessageImportHttpRoutes {
             if (upload == null) {
                 return null;
             }
-            Holder user = new Holder(null, Holder.Kind.USER, call.login().user().id());
-            long own = uploads.keySet().stream().filter(each -> each.getLast().equals(user.name())).count();
-            if (SharingRule.headroom(user, (long) MAX_UPLOADS - uploads.size(), _ -> own) <= 0) {
-                throw ApiException.busy("too many imports have an incomplete message");
-            }
             List<String> key = key(call, UUID.randomUUID().toString());
-            uploads.put(key, upload);
+            uploads.put(key, new SuspendedUpload(upload, call.acquireNow(Resource.MESSAGE_OPERATIONS)));
             upload = null;
             expireLater(key);
             return key.getFirst();
         }
     }
 
+    private @Nullable Upload take(List<String> key) {
+        if (!(uploads.remove(key) instanceof SuspendedUpload suspended)) {
+            return null;
+        }
+        suspended.operation.close();
+        return suspended.upload;
+    }
+
     private void expireLater(List<String> key) {
         CompletableFuture.delayedExecutor(UPLOAD_TIMEOUT_SECONDS, TimeUnit.SECONDS).execute(() -> {
-            if (uploads.remove(key) instanceof Upload abandoned) {
+            if (take(key) instanceof Upload abandoned) {
                 abandoned.body.close();
             }
         });

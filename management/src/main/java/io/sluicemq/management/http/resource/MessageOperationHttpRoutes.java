@@ -11,11 +11,13 @@ import io.sluicemq.api.admin.OperationRejectedException;
 import io.sluicemq.api.users.AdminRole;
 import io.sluicemq.api.value.FieldValueConverter;
 import io.sluicemq.base.LogSanitizer;
+import io.sluicemq.base.resource.Resource;
 import io.sluicemq.management.http.route.ApiException;
 import io.sluicemq.management.http.route.ApiJson;
 import io.sluicemq.management.http.route.ApiRequest;
 import io.sluicemq.management.http.route.ApiResponse;
 import io.sluicemq.management.http.route.HttpRoute;
+import io.sluicemq.management.http.route.ManagementShares.Lease;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
@@ -32,8 +34,6 @@ import tools.jackson.databind.node.ObjectNode;
 public final class MessageOperationHttpRoutes {
 
     private static final String OPERATIONS = "/api/operations/{vhost}";
-    private static final int MAX_RUNNING = 16;
-    private static final int MAX_RUNNING_PER_USER = 4;
     private static final int MAX_KEPT = 100;
     private static final int MAX_WAIT_SECONDS = 20;
     private static final int MAX_SELECTOR_CHARACTERS = 1000;
@@ -146,12 +146,8 @@ public final class MessageOperationHttpRoutes {
         HistoryQuery replayed = kind == Kind.REPLAY ? TraceHttpRoutes.query(call, selection.limit()) : null;
         Consumer<MessageOperationStatus> progress = status -> operation.status = status;
         CompletableFuture<MessageOperationStatus> result;
-        synchronized (operations) {
-            List<Operation> running = operations.stream().filter(each -> !each.ended.isDone()).toList();
-            long own = running.stream().filter(each -> each.userId.equals(operation.userId)).count();
-            if (running.size() >= MAX_RUNNING || own >= MAX_RUNNING_PER_USER) {
-                throw ApiException.busy("too many operations on messages are running");
-            }
+        Lease running = call.acquireNow(Resource.MESSAGE_OPERATIONS);
+        try {
             if (replayed != null) {
                 result = broker.replay(call.actor(), operation.virtualHost, operation.queue, replayed, operation.action,
                         progress, operation.cancellation);
@@ -159,12 +155,18 @@ public final class MessageOperationHttpRoutes {
                 result = broker.apply(call.actor(), operation.virtualHost, operation.queue, selection, operation.action,
                         progress, operation.cancellation);
             }
+        } catch (RuntimeException e) {
+            running.close();
+            throw e;
+        }
+        synchronized (operations) {
             if (operations.size() >= MAX_KEPT) {
                 operations.stream().filter(each -> each.ended.isDone()).findFirst().ifPresent(operations::remove);
             }
             operations.add(operation);
         }
         result.whenComplete((status, failure) -> {
+            running.close();
             operation.failure = failure instanceof CompletionException ? failure.getCause() : failure;
             operation.status = failure == null ? status : operation.status;
             operation.ended.complete(true);

@@ -7,15 +7,16 @@ import io.sluicemq.api.users.AdminRole;
 import io.sluicemq.base.ImmutableCopy;
 import io.sluicemq.base.option.InvalidOptionValueException;
 import io.sluicemq.base.option.OptionType;
+import io.sluicemq.base.resource.Resource;
 import io.sluicemq.management.http.route.ApiException;
 import io.sluicemq.management.http.route.ApiJson;
 import io.sluicemq.management.http.route.ApiRequest;
 import io.sluicemq.management.http.route.ApiResponse;
 import io.sluicemq.management.http.route.HttpRoute;
+import io.sluicemq.management.http.route.ManagementShares.Lease;
 import java.time.OffsetDateTime;
 import java.time.format.DateTimeParseException;
 import java.util.List;
-import java.util.concurrent.Semaphore;
 import org.jspecify.annotations.Nullable;
 import tools.jackson.databind.node.ArrayNode;
 import tools.jackson.databind.node.ObjectNode;
@@ -27,9 +28,6 @@ public final class TraceHttpRoutes {
     private static final int MAX_IDS = 1000;
 
     private final BrokerAdmin broker;
-
-    /** Each search reads whole histories. */
-    private final Semaphore searches = new Semaphore(4, true);
 
     public TraceHttpRoutes(BrokerAdmin broker) {
         this.broker = broker;
@@ -74,16 +72,15 @@ public final class TraceHttpRoutes {
     private ApiResponse trace(ApiRequest call) {
         HistoryQuery query = query(call, call.bodyNumber("count", 1, MAX_MESSAGES, DEFAULT_MESSAGES));
         String virtualHost = call.virtualHost();
-        call.acquire(searches, "too many concurrent searches of the history");
-        try {
+        try (Lease _ = call.acquire(Resource.MANAGEMENT_QUERIES, 1)) {
             MessageTrace.Result result = call.await(broker.trace(call.actor(), virtualHost, query));
             ObjectNode json =
                     ApiJson.object().put("omitted", result.omitted()).put("recorded_since", result.sinceMillis());
             result.incomplete().forEach(json.putArray("incomplete")::add);
             json.putArray("traces").addAll(result.messages().stream().map(TraceHttpRoutes::json).toList());
-            return ApiResponse.of(json);
-        } finally {
-            searches.release();
+            byte[] bytes = ApiJson.bytes(json);
+            Lease memory = call.acquire(Resource.HTTP_RESPONSE_MEMORY, bytes.length);
+            return MessageHttpRoutes.respondChunked(memory, ApiResponse.JSON, out -> out.write(bytes));
         }
     }
 

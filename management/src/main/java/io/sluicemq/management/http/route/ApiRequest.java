@@ -13,6 +13,9 @@ import io.sluicemq.base.AuditLogger;
 import io.sluicemq.base.LogEvent;
 import io.sluicemq.base.option.InvalidOptionValueException;
 import io.sluicemq.base.option.OptionType;
+import io.sluicemq.base.resource.Resource;
+import io.sluicemq.base.resource.Share;
+import io.sluicemq.management.http.route.ManagementShares.Lease;
 import java.time.Duration;
 import java.util.Base64;
 import java.util.Collection;
@@ -23,7 +26,6 @@ import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.ExecutionException;
-import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import java.util.function.Predicate;
@@ -45,6 +47,7 @@ public final class ApiRequest {
     private final @Nullable AdminLogin login;
     private final String peer;
     private final Supplier<List<String>> virtualHosts;
+    private final ManagementShares shares;
     private final Duration timeout;
     private long deadlineNanos;
     private @Nullable ObjectNode json;
@@ -58,7 +61,8 @@ public final class ApiRequest {
      */
     public ApiRequest(
             Map<String, String> path, Map<String, String> query, Map<String, String> headers, byte[] body,
-            @Nullable AdminLogin login, String peer, Supplier<List<String>> virtualHosts, Duration timeout) {
+            @Nullable AdminLogin login, String peer, Supplier<List<String>> virtualHosts,
+            ManagementShares shares, Duration timeout) {
         this.path = path;
         this.query = query;
         this.headers = headers;
@@ -66,6 +70,7 @@ public final class ApiRequest {
         this.login = login;
         this.peer = peer;
         this.virtualHosts = virtualHosts;
+        this.shares = shares;
         this.timeout = timeout;
         restartTimeout();
     }
@@ -107,7 +112,7 @@ public final class ApiRequest {
 
     /** Returns a request whose body is a part of this one's, for reading its fields. */
     public ApiRequest withBody(ObjectNode fields) {
-        ApiRequest other = new ApiRequest(path, query, headers, body, login, peer, virtualHosts, Duration.ZERO);
+        ApiRequest other = new ApiRequest(path, query, headers, body, login, peer, virtualHosts, shares, Duration.ZERO);
         other.json = fields;
         other.placements = placements;
         return other;
@@ -369,15 +374,23 @@ public final class ApiRequest {
         return ApiJson.plainMap(value);
     }
 
-    /** Waits for a permit, or fails with a 503 while half of the time remains for the operation itself. */
-    public void acquire(Semaphore permits, String busyReason) {
-        try {
-            if (!permits.tryAcquire((deadlineNanos - System.nanoTime()) / 2, TimeUnit.NANOSECONDS)) {
-                throw ApiException.busy(busyReason);
-            }
-        } catch (InterruptedException e) {
-            throw ApiException.interrupted();
-        }
+    /** Waits for a part of the user's share, or fails with a 503 while half of the time remains for the operation itself. */
+    public Lease acquire(Resource resource, long amount) {
+        return new Lease(shareOf(resource)).acquire(amount, maxWaitNanos());
+    }
+
+    /** Like {@link #acquire} for one slot, but does not wait. */
+    public Lease acquireNow(Resource resource) {
+        return new Lease(shareOf(resource)).acquire(1, 0);
+    }
+
+    private Share shareOf(Resource resource) {
+        return shares.of(resource, ManagementShares.user(login().user().name()));
+    }
+
+    /** Returns half of the remaining time. */
+    public long maxWaitNanos() {
+        return (deadlineNanos - System.nanoTime()) / 2;
     }
 
     /** Waits for a broker operation. At the request deadline, cancels it and fails with a 503. */

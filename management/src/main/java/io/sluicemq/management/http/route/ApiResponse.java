@@ -26,6 +26,11 @@ public record ApiResponse(
     /** Encodes a large body as the client reads it. */
     public interface BodyWriter {
         void writeTo(OutputStream out) throws IOException;
+
+        /** Returns the memory that the writer retains and that its handler has not charged. */
+        default long unchargedBytes() {
+            return 0;
+        }
     }
 
     /** A body whose sender must learn whether all of it was written to the client's socket. */
@@ -52,6 +57,9 @@ public record ApiResponse(
 
     private static final byte[] EMPTY = {};
 
+    /** An estimate for a row that is not yet encoded, and that shares its names with the broker. */
+    private static final int ROW_BYTES = 256;
+
     public static final String JSON = "application/json";
 
     public ApiResponse(int status, @Nullable String contentType, byte[] body, Map<String, String> headers) {
@@ -60,6 +68,39 @@ public record ApiResponse(
 
     public static ApiResponse chunkedJson(BodyWriter writer) {
         return chunked(JSON, writer);
+    }
+
+    /** Returns a list whose rows stay in memory until the client has read them. */
+    public static ApiResponse chunkedRows(int rows, BodyWriter writer) {
+        return chunkedJson(new BodyWriter() {
+            @Override
+            public void writeTo(OutputStream out) throws IOException {
+                writer.writeTo(out);
+            }
+
+            @Override
+            public long unchargedBytes() {
+                return (long) ROW_BYTES * rows;
+            }
+        });
+    }
+
+    /** Returns the memory that the sender must charge until the client has read the response. */
+    public long unchargedBytes() {
+        return writer == null ? bytes.length : writer.unchargedBytes();
+    }
+
+    /** Releases what the body holds, in place of sending it. */
+    public void abandon() {
+        if (writer != null) {
+            try {
+                OutputStream closed = OutputStream.nullOutputStream();
+                closed.close();
+                send(writer, closed);
+            } catch (IOException expected) {
+                // The first write fails.
+            }
+        }
     }
 
     public static ApiResponse chunked(String contentType, BodyWriter writer) {

@@ -66,8 +66,9 @@ public final class ListPaginator<T> {
          * @param row returns null for an item that no longer exists
          */
         public ApiResponse toResponse(Function<T, @Nullable ObjectNode> row, ColumnSelection columns) {
-            return ApiResponse.chunkedJson(out -> ApiJson.writeItems(out, size == 0 ? null : envelope(), items,
-                    each -> row.apply(each) instanceof ObjectNode json ? columns.project(json) : null));
+            return ApiResponse.chunkedRows(items.size(),
+                    out -> ApiJson.writeItems(out, size == 0 ? null : envelope(), items,
+                            each -> row.apply(each) instanceof ObjectNode json ? columns.project(json) : null));
         }
 
         private ObjectNode envelope() {
@@ -102,7 +103,7 @@ public final class ListPaginator<T> {
         Set<String> ids = ImmutableCopy.ofSet(call.texts("ids"));
         if (ids.isEmpty()) {
             Function<T, Comparable<?>> key = sortKey(call);
-            return ApiResponse.chunkedJson(out -> ApiJson.writeArray(out, all,
+            return ApiResponse.chunkedRows(all.size(), out -> ApiJson.writeArray(out, all,
                     each -> ApiJson.array().add(idOf(each)).add(name.apply(each)).add(ApiJson.value(key.apply(each)))));
         }
         return ApiResponse.ofEach(load.apply(all.stream().filter(each -> ids.contains(idOf(each))).toList()),

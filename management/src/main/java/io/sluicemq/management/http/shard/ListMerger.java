@@ -59,7 +59,7 @@ final class ListMerger {
         fetchBatch();
         ApiResponse.BodyWriter body =
                 Objects.requireNonNull(selected.toResponse(this::nextRow, ColumnSelection.of(call)).writer());
-        return ApiResponse.chunkedJson(out -> {
+        return ApiResponse.chunkedRows(page.size(), out -> {
             try {
                 body.writeTo(out);
             } catch (ApiException e) {

@@ -4,18 +4,19 @@ import io.sluicemq.api.shard.Placement;
 import io.sluicemq.api.shard.ShardAdmin;
 import io.sluicemq.api.shard.ShardUnavailableException;
 import io.sluicemq.api.users.AdminRole;
+import io.sluicemq.base.resource.Resource;
 import io.sluicemq.management.http.route.ApiException;
 import io.sluicemq.management.http.route.ApiJson;
 import io.sluicemq.management.http.route.ApiRequest;
 import io.sluicemq.management.http.route.ApiResponse;
 import io.sluicemq.management.http.route.HttpRoute;
+import io.sluicemq.management.http.route.ManagementShares.Lease;
 import io.sluicemq.management.http.route.ShardPart;
 import io.sluicemq.management.http.route.ShardRequests;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
-import java.util.concurrent.Semaphore;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.Function;
 import java.util.regex.Pattern;
@@ -90,9 +91,6 @@ public final class ShardRules {
             "messages_unacknowledged", "messages_delayed", "message_bytes", "oldest_message_age_ms", "consumers",
             "producers", "waiting_producers", "used_bytes", "used_messages", "message_stats", "resource_alarm",
             "cluster", "shard_problems", "omitted", "links_omitted", "backlogs_omitted", "unrouted_omitted");
-
-    /** Each holds the sort keys of a whole list. */
-    private final Semaphore lists = new Semaphore(4, true);
 
     /** Adds the parameter that restricts a request to one shard, if the route allows that. */
     public static HttpRoute withParameter(HttpRoute route) {
@@ -180,12 +178,10 @@ public final class ShardRules {
         return shards.send(ShardPart.whole(shards.names().getFirst()), shards.origin());
     }
 
-    private ApiResponse list(ApiRequest call, ShardRequests shards) {
-        call.acquire(lists, "too many concurrent requests for lists");
-        try {
+    /** A merge holds the sort keys of a whole list. */
+    private static ApiResponse list(ApiRequest call, ShardRequests shards) {
+        try (Lease _ = call.acquire(Resource.MANAGEMENT_QUERIES, 1)) {
             return new ListMerger(call, shards).respond();
-        } finally {
-            lists.release();
         }
     }
 

@@ -3,7 +3,9 @@ package io.sluicemq.management.http.snapshot;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.sluicemq.api.admin.BrokerAdmin;
+import io.sluicemq.base.resource.ResourceRegistry;
 import io.sluicemq.management.http.route.ApiRequest;
+import io.sluicemq.management.http.route.ManagementShares;
 import java.lang.reflect.Proxy;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -17,7 +19,8 @@ class BrokerSnapshotCacheTest {
     private final List<String> hosts = new ArrayList<>(List.of("/", "shop"));
     private final List<Object> scannedHosts = new ArrayList<>();
     private final ApiRequest call =
-            new ApiRequest(Map.of(), Map.of(), Map.of(), new byte[0], null, "", () -> hosts, Duration.ofSeconds(20));
+            new ApiRequest(Map.of(), Map.of(), Map.of(), new byte[0], null, "", () -> hosts,
+                    new ManagementShares(new ResourceRegistry(), 32, 1 << 20), Duration.ofSeconds(20));
 
     private final BrokerAdmin largeBroker = (BrokerAdmin) Proxy.newProxyInstance(
             getClass().getClassLoader(), new Class<?>[] {BrokerAdmin.class},

@@ -3,8 +3,10 @@ package io.sluicemq.management.http.snapshot;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.sluicemq.base.resource.ResourceRegistry;
 import io.sluicemq.management.http.route.ApiException;
 import io.sluicemq.management.http.route.ApiRequest;
+import io.sluicemq.management.http.route.ManagementShares;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
@@ -22,7 +24,7 @@ class SingleFlightCacheTest {
     private final SingleFlightCache<Integer> cache = new SingleFlightCache<>(now::get);
     private final ApiRequest call = new ApiRequest(
             Map.of(), Map.of(), Map.of(), new byte[0], null, "",
-            List::of, Duration.ofSeconds(20));
+            List::of, new ManagementShares(new ResourceRegistry(), 32, 1 << 20), Duration.ofSeconds(20));
 
     private int load(long tookMillis) {
         return cache.get(call, () -> {

@@ -229,9 +229,9 @@ class ManagementRequestsTest extends ManagedBroker {
     void shouldLimitBlockedOperationsAndStillAnswerQueries() throws Exception {
         Session session = session(Client.CORE, "operator");
         send(session, "small", 1);
-        send(session, "orders", 17);
+        send(session, "orders", 29);
         BlockingQueue<String> replies = new LinkedBlockingQueue<>();
-        for (int n = 0; n < 17; n++) {
+        for (int n = 0; n < 29; n++) {
             Channel channel = channel("operator", "/");
             channel.basicConsume("amq.rabbitmq.reply-to", true,
                     (_, reply) -> replies.add(new String(reply.getBody(), UTF_8)), _ -> {});
@@ -242,7 +242,7 @@ class ManagementRequestsTest extends ManagedBroker {
         }
 
         assertThat(replies.poll(TIMEOUT_MILLIS, TimeUnit.MILLISECONDS)).contains("too many operations");
-        assertThat(invoke(session, "queue.orders", "getMessageCount", "").getText()).isEqualTo("[17]");
+        assertThat(invoke(session, "queue.orders", "getMessageCount", "").getText()).isEqualTo("[29]");
     }
 
     @Test
