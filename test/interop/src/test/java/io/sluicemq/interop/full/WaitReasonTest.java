@@ -103,6 +103,21 @@ class WaitReasonTest {
         assertThat(WhyCommand.waits(broker)).containsOnlyKeys(WaitReason.ALARM.label());
     }
 
+    @Test
+    void shouldNameTheDeliveryBehindWhichAReceiptWaits() throws Exception {
+        start("");
+        Socket client = stomp();
+        write(client, "SUBSCRIBE\nid:s\ndestination:/queue/q\n\n\0");
+        publish(30 << 20);
+        await().atMost(TIMEOUT).until(() -> client.getInputStream().available() > 1000);
+
+        write(client, "SEND\ndestination:/queue/other\nreceipt:r\n\n\0");
+
+        await().atMost(TIMEOUT).untilAsserted(() -> assertThat(WhyCommand.waits(broker)).containsEntry(
+                WaitReason.OUTPUT.label(),
+                "a delivery of 31457280 bytes to the client, which does not read its socket fast enough"));
+    }
+
     private void exceedPublishRate() throws Exception {
         start("virtual-host-limits: [{name: /, max-publish-byte-rate: 1}]");
         publish(1000);
