@@ -67,7 +67,7 @@ class WaitReasonTest {
             case JOURNAL_SYNC -> new Case("the disk of the journal", this::publishToHungDisk);
             case JOURNAL_READ -> new Case("the disk of the journal", this::readSpoolFromHungDisk);
             case REPLICATION -> new Case("the leader's disk", this::publishToHungLeader);
-            case YIELDING -> new Case("mostly user 'guest' in virtual host '/'", this::floodFanOut);
+            case YIELDING -> new Case("of user 'guest' in virtual host '/'", this::floodFanOut);
             case THROTTLED -> new Case("the consumers of queue 'q'", this::outrunConsumer);
             case FULL_ADDRESS -> new Case("'q' (max-size-messages 1)", this::publishToFullAddress);
             case RATE_LIMIT -> new Case("max-publish-byte-rate 1 of virtual host '/'", this::exceedPublishRate);
