@@ -244,6 +244,8 @@ class TestBroker {
         String closedFor;
         boolean awaitsInputMemory;
         boolean requestsTimeOut;
+        /** 1 while the broker has asked the client to yield. */
+        int yields;
         Runnable onSpill = () -> {};
 
         TestClient(TestBroker broker, ManualLoop loop) {
@@ -395,6 +397,11 @@ class TestBroker {
         @Override
         public boolean requestsTimeOut() {
             return requestsTimeOut;
+        }
+
+        @Override
+        public void onYield(boolean yielding) {
+            yields += yielding ? 1 : -1;
         }
 
         @Override

@@ -12,6 +12,7 @@ final class TestProducer extends Producer {
     final List<BrokerError> refusals = new ArrayList<>();
     int parkedChanges;
     boolean ordersPerTopic;
+    long maxResidentBytes = super.maxResidentBytes();
 
     TestProducer(Loop loop) {
         super(loop);
@@ -20,6 +21,11 @@ final class TestProducer extends Producer {
     @Override
     public boolean ordersPerTopic() {
         return ordersPerTopic;
+    }
+
+    @Override
+    public long maxResidentBytes() {
+        return maxResidentBytes;
     }
 
     @Override
