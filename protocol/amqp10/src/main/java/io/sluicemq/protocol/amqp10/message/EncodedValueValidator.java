@@ -11,6 +11,9 @@ public final class EncodedValueValidator {
 
     private static final int MAX_PERFORMATIVE_DEPTH = 32;
 
+    /** protonj2 puts them into hash maps, where colliding keys of several types take quadratic time. */
+    static final int MAX_PERFORMATIVE_MAP_ENTRIES = 1024;
+
     /** Limits zero-width array elements per message: they cost nothing to send but take memory to decode. */
     static final int MAX_EMPTY_ELEMENTS = 4096;
 
@@ -23,6 +26,7 @@ public final class EncodedValueValidator {
     private byte[] bytes = NO_BYTES;
     private int limit;
     private int emptyElements;
+    private long mapEntries;
     private boolean performative;
 
     /** Starts validating a message that ends at offset {@code end}. */
@@ -30,6 +34,7 @@ public final class EncodedValueValidator {
         bytes = message;
         limit = end;
         emptyElements = 0;
+        mapEntries = 0;
         totalElements = 0;
         performative = false;
     }
@@ -96,6 +101,11 @@ public final class EncodedValueValidator {
             case Amqp10TypeCode.LIST_8, Amqp10TypeCode.LIST_32, Amqp10TypeCode.MAP_8, Amqp10TypeCode.MAP_32 ->
                 checkItems(at - width, -width, code, valueEnd, depth + 1);
             case Amqp10TypeCode.ARRAY_8, Amqp10TypeCode.ARRAY_32 -> checkArray(at - width, -width, valueEnd, depth + 1);
+            case Amqp10TypeCode.SYMBOL_8, Amqp10TypeCode.SYMBOL_32 -> {
+                if (performative) {
+                    SymbolCacheGuard.beforeDecoding(bytes, at - width, valueEnd);
+                }
+            }
             default -> { /* no nested values */ }
         }
         return valueEnd;
@@ -128,6 +138,9 @@ public final class EncodedValueValidator {
         int count = count(at, width, end);
         if (Amqp10TypeCode.isMap(code) && (count & 1) != 0) {
             throw new MalformedMessageException("a map has a key without a value");
+        }
+        if (performative && Amqp10TypeCode.isMap(code) && (mapEntries += count / 2) > MAX_PERFORMATIVE_MAP_ENTRIES) {
+            throw new MalformedMessageException("its maps have more than " + MAX_PERFORMATIVE_MAP_ENTRIES + " entries");
         }
         int next = at + width;
         for (int i = 0; i < count; i++) {
