@@ -48,6 +48,9 @@ public final class KeyOrder {
         if (first == null || second == null) {
             return Boolean.compare(first != null, second != null);
         }
+        if (first.getClass() == second.getClass() && first instanceof Comparable<?> comparable) {
+            return ((Comparable<Object>) comparable).compareTo(second);
+        }
         Class<?> type = typeOf(first);
         if (type != typeOf(second)) {
             return type.getName().compareTo(typeOf(second).getName());

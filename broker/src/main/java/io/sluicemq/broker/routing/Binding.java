@@ -1,7 +1,6 @@
 package io.sluicemq.broker.routing;
 
 import io.sluicemq.api.topology.TopologyOperations.BindingSpec;
-import io.sluicemq.base.KeyOrder;
 import java.util.Objects;
 
 /**
@@ -51,8 +50,13 @@ public record Binding(String source, Kind kind, String destination, String routi
         return kind == Kind.QUEUE && BindingFilter.isRequested(arguments.asMap());
     }
 
+    /** Avoids reflection, because each change of a binding searches several maps. */
     @Override
     public int compareTo(Binding other) {
-        return KeyOrder.compareComponents(this, other);
+        int order = routingKey.compareTo(other.routingKey);
+        order = order != 0 ? order : destination.compareTo(other.destination);
+        order = order != 0 ? order : source.compareTo(other.source);
+        order = order != 0 ? order : kind.compareTo(other.kind);
+        return order != 0 ? order : arguments.compareTo(other.arguments);
     }
 }
