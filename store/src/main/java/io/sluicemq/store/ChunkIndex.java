@@ -41,6 +41,8 @@ public final class ChunkIndex {
     private final Map<Long, ChunkSequence> sequences = new ConcurrentHashMap<>();
     private final Map<Long, Reference> references = new ConcurrentHashMap<>();
     private final AtomicLong appendedBytes = new AtomicLong();
+    /** The sequences that hold a copy of a record's body, by the position of that record. Not persistent. */
+    private final Map<Long, ChunkSequence> copies = new ConcurrentHashMap<>();
     private volatile Listener listener = (_, _, _, _) -> {};
 
     ChunkIndex(Journal journal) {
@@ -70,6 +72,23 @@ public final class ChunkIndex {
     public @Nullable ChunkSequence referencedBy(long position) {
         Reference reference = references.get(position);
         return reference == null ? null : reference.sequence;
+    }
+
+    /** Returns the number of records that refer to a sequence. */
+    public int referenceCount() {
+        return references.size();
+    }
+
+    /** Lets {@link #retainCopyOf} find a complete sequence until it is deleted. The caller must hold the sequence. */
+    public void registerCopy(long position, ChunkSequence sequence) {
+        sequence.origin(position);
+        copies.put(position, sequence);
+    }
+
+    /** Retains and returns the sequence that holds a copy of the body of the record at this position, or returns null. */
+    public @Nullable ChunkSequence retainCopyOf(long position) {
+        ChunkSequence copy = copies.get(position);
+        return copy != null && copy.corruption() == null && copy.retain() ? copy : null;
     }
 
     /**
@@ -134,6 +153,7 @@ public final class ChunkIndex {
 
     void delete(ChunkSequence sequence) {
         sequences.remove(sequence.id());
+        copies.remove(sequence.origin(), sequence);
         boolean reclaimable = false;
         int count = sequence.count();
         for (int i = 0; i < count; i++) {

@@ -61,6 +61,8 @@ public final class ChunkSequence {
     private final long id;
     private final Entries entries;
     private int references = 1;
+    /** The position of the record whose body this is a copy of, or {@link #MISSING}. */
+    private volatile long origin = MISSING;
     private volatile @Nullable CorruptJournalException corruption;
 
     ChunkSequence(ChunkIndex owner, long id, Entries entries) {
@@ -71,6 +73,14 @@ public final class ChunkSequence {
 
     public long id() {
         return id;
+    }
+
+    long origin() {
+        return origin;
+    }
+
+    void origin(long position) {
+        origin = position;
     }
 
     /** Returns the number of chunks. */

@@ -53,6 +53,16 @@ public final class JournalSpace {
         return new Usage(min, max);
     }
 
+    /** Returns the part of the capacity that can be written before any space is reclaimed. Visits every segment. */
+    public long writableBytes() {
+        long end = tail.claimedEnd();
+        long written = 0;
+        for (JournalSegment segment : segments.all()) {
+            written += Math.clamp(end - segment.start, 0, segment.sizeBytes());
+        }
+        return Math.max(0, capacityBytes - written);
+    }
+
     /** Returns the allocated bytes that have not been claimed. */
     public long reserveBytes() {
         return tail.unclaimedBytes() + (tail.spare() instanceof JournalSegment spare ? spare.sizeBytes() : 0);

@@ -208,7 +208,7 @@ final class QueueJournalAdapter implements QueueJournal {
 
     private long pageOut(Message message, boolean retries) {
         onStored(false, 0, 0);
-        if (retries && queue.disk().isLimited()) {
+        if (queue.disk().isLimited()) {
             return JOURNAL_FULL;
         }
         long position = message.holders() instanceof FanOutState shared

@@ -7,5 +7,5 @@ package io.sluicemq.broker.journal;
  * of IDs.
  */
 public record TransferSource(long sourceId, long number) {
-    static final int BYTES = 2 * Long.BYTES;
+    public static final int BYTES = 2 * Long.BYTES;
 }

@@ -58,10 +58,17 @@ public final class BacklogAnalysis {
 
     /** Returns whether the queue holds messages that consumers are meant to remove, or is a stream that is full. */
     public boolean exists() {
-        if (!awaitsConsumers() && !queue.account().hasWaiters() && !queue.facade().disk().isLimited()) {
+        if (awaitsDeadLetterTarget()) {
+            return true;
+        } else if (!awaitsConsumers() && !queue.account().hasWaiters() && !queue.facade().disk().isLimited()) {
             return false;
         }
         return now.depth() > 0 && !queue.isRemoved() && !queue.options().nonDestructive()
+                && queue.kind().has(QueueKind.Rule.ADDRESS_SETTINGS);
+    }
+
+    private boolean awaitsDeadLetterTarget() {
+        return queue.alarm().deadLetterWait() != null && !queue.isRemoved()
                 && queue.kind().has(QueueKind.Rule.ADDRESS_SETTINGS);
     }
 
@@ -75,7 +82,7 @@ public final class BacklogAnalysis {
     }
 
     public boolean isIncident() {
-        return exists() && (!awaitsConsumers() || isGrowing() || isLooping() || isStuck());
+        return exists() && (!awaitsConsumers() || awaitsDeadLetterTarget() || isGrowing() || isLooping() || isStuck());
     }
 
     /** Returns the cause if the backlog is an incident, and otherwise null. */
@@ -131,6 +138,8 @@ public final class BacklogAnalysis {
                     List.of());
         } else if (queue.consumerOperations().isPausedByOperator()) {
             return finding(BacklogCause.PAUSED, "an operator has paused the deliveries", List.of());
+        } else if (queue.facade().gauges().describeDeadLetterWait() instanceof String chain) {
+            return finding(BacklogCause.DEAD_LETTERS, chain, List.of());
         } else if (queue.dequeue().isDeadLetterBacklogFull()) {
             return finding(BacklogCause.DEAD_LETTERS,
                     "deliveries have stopped until the dead-letter queue accepts messages", List.of());

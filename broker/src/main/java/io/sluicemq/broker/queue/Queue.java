@@ -61,7 +61,6 @@ public final class Queue implements MessageContainer {
     private final QueueCoordinator parts;
     private final QueueGauges gauges;
     private final QueuePersistence persistence;
-    private final QueueAlarmState alarm = new QueueAlarmState();
     private final SnapshotRef<@Nullable PublishRateLimit> publishRate =
             new SnapshotRef<@Nullable PublishRateLimit>(null);
     private final QueueDiskState disk = new QueueDiskState();
@@ -362,7 +361,7 @@ public final class Queue implements MessageContainer {
     /** May be called on any loop. */
     @Override
     public QueueAlarmState alarm() {
-        return alarm;
+        return parts.alarm();
     }
 
     /** May be called on any loop. */
@@ -428,6 +427,11 @@ public final class Queue implements MessageContainer {
 
     public void cancelWhenEmpty(Runnable listener) {
         parts.dequeue().cancelWhenEmpty(listener);
+    }
+
+    /** Runs a task once on the queue's loop, when the queue is not {@linkplain QueueAlarmState#isCongested congested}. */
+    public void afterCongestion(Runnable task) {
+        parts.dequeue().deadLetterBacklog().afterCongestion(task);
     }
 
     /** Resumes eviction, expiry and dispatch. */

@@ -1,5 +1,6 @@
 package io.sluicemq.broker.queue;
 
+import io.sluicemq.broker.resource.container.DeadLetterWait;
 import io.sluicemq.api.admin.AddressView.ConsumerLag;
 import io.sluicemq.api.admin.StreamView;
 import io.sluicemq.api.message.Message;
@@ -103,7 +104,7 @@ public final class QueueGauges implements MessageContainer.Usage {
     @Override
     public long memoryBytes() {
         return residentBytes() + queue.unacked().residentBytes() + queue.scheduled().memoryBytes()
-                + queue.pager().indexBytes() + queue.store().cacheBytes()
+                + queue.pager().indexBytes() + queue.store().cacheBytes() + queue.dequeue().deadLetterBacklog().memoryBytes()
                 + (queue.lastValues() == null ? 0 : queue.lastValues().sizeBytes());
     }
 
@@ -196,6 +197,12 @@ public final class QueueGauges implements MessageContainer.Usage {
                         + each.unsettledMessages())
                 .orElse("");
         return ready() + " ready, " + delayed() + " scheduled, " + unsettled()
-                + " unacknowledged, consumers: " + consumers.size() + unacknowledged;
+                + " unacknowledged, consumers: " + consumers.size() + unacknowledged
+                + (describeDeadLetterWait() instanceof String wait ? ", " + wait : "");
+    }
+
+    /** Returns the chain of queues for which the next dead letter waits, or null. */
+    public @Nullable String describeDeadLetterWait() {
+        return queue.alarm().deadLetterWait() instanceof DeadLetterWait wait ? wait.describe(queue.facade()) : null;
     }
 }

@@ -2,6 +2,7 @@ package io.sluicemq.broker.transaction;
 
 import static java.util.Objects.requireNonNull;
 
+import io.sluicemq.api.message.BodyStore;
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.Callback;
 import io.sluicemq.api.Completion;
@@ -201,13 +202,22 @@ final class CommitRequest extends NetAdmissionRequest implements PublishDeferrer
                         || (memory.alarms().hasDiskShareAlarm() && each.queue().disk().isLimited());
         LongSummaryStatistics added = batches.keySet().stream().filter(blocked)
                 .flatMap(target -> batchOf(target).stream()).mapToLong(PendingPublish::sizeBytes).summaryStatistics();
+        boolean net = batches.keySet().stream().map(each -> each.queue().disk())
+                .anyMatch(disk -> disk.isLimited() && storage.disk().limitsNetGrowth(disk));
         LongSummaryStatistics removed = removedEntries().stream()
                 .filter(entry -> transaction.session().host().table()
                         .queue(entry.owner().name()) instanceof QueueProxy source && blocked.test(source))
-                .mapToLong(QueueEntry::windowBytes).summaryStatistics();
+                .mapToLong(entry -> net && isShared(entry) ? entry.portion() : entry.windowBytes()).summaryStatistics();
         // On a full disk the new messages cannot be paged out, so their size counts too.
         return removed.getCount() > 0 && added.getCount() <= removed.getCount()
                 && (!memory.alarms().hasAnyDiskAlarm() || added.getSum() <= removed.getSum());
+    }
+
+    /** Whether other queues keep the entry's record, so that its removal frees only a portion. */
+    private static boolean isShared(QueueEntry entry) {
+        Message message = entry.queuedMessage();
+        int bodyBytes = message.bodyBytes() > BodyStore.THRESHOLD_BYTES ? BodyStore.PREFIX_BYTES : message.bodyBytes();
+        return entry.hasRecord() && entry.portion() < message.headerBytes() + bodyBytes;
     }
 
     /** An operator's move can relieve an overload, so it is not limited. */

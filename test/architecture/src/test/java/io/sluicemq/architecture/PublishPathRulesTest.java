@@ -56,6 +56,27 @@ class PublishPathRulesTest {
                 .containsOnly("AdmissionRequest.reserve", "PublishHandler.tryReserveInOneQueue");
     }
 
+    /** Add a caller only together with the check that keeps its holder within the share of the disk. */
+    @Test
+    void shouldWriteMessagesOnlyWithinAShare() {
+        assertThat(ProductionCode.CLASSES.get(BROKER + "journal.BrokerJournal").getMethodCallsToSelf().stream()
+                .filter(call -> call.getName().matches("appendChunk|appendImported") || call.getTarget()
+                        .getRawParameterTypes().stream().anyMatch(type -> type.getSimpleName().equals("Message"))
+                        && call.getName().matches("(append|pageOut).*"))
+                .map(call -> call.getOriginOwner().getSimpleName())).containsOnly(
+                        "BrokerJournal",
+                        "PublishWriter", // the alarm is a condition of admission, also for wills and diverts
+                        "PendingPublish", // the connection's share, and then the commit's admission; moves and replays too
+                        "ChunkWriter", // the connection's share
+                        "DeadLetterRequest", "SharedBodies", // GrowthAdmission, also for deferred messages
+                        "QueueJournalAdapter", "FanOutState", // a queue at its share writes nothing
+                        "HistoryRecorder", // a history shrinks before any holder reaches its share
+                        "HostImport"); // an import fails on a full disk
+        assertThat(usersOf(BROKER + "flow.deadletter.GrowthAdmission", "tryAdmit")).containsOnly("DeadLetterRouter.submit");
+        assertThat(usersOf(BROKER + "flow.deadletter.DeadLetterPublisher", "submit"))
+                .containsOnly("DeadLetterRouter.submit", "DeadLetterRouter.submitWithinLengthLimits");
+    }
+
     @Test
     void shouldGiveProtocolsNoSecondWayToRetainAMessage() {
         assertThat(ProductionCode.CLASSES.get("io.sluicemq.api.session.RetainedMessages").getMethods()).isNotEmpty()

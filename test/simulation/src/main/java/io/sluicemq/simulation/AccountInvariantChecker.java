@@ -281,7 +281,7 @@ final class AccountInvariantChecker {
     private Map<String, Long> deadLetterCount() {
         Map<String, Long> deadLetterCount = new HashMap<>();
         for (BlockedRequestView each : view.waiting()) {
-            if (each.internal()) {
+            if (each.internal() && each.publishes() > 0) {
                 deadLetterCount.merge(each.producer(), 1L, Long::sum);
             }
         }
@@ -295,7 +295,7 @@ final class AccountInvariantChecker {
     private boolean deadLettersWaitForJournal() {
         Map<String, Long> deadLetterCount = null;
         for (Queue queue : view.queues()) {
-            if (view.deadLettersBlocked(queue)) {
+            if (view.deadLettersBlocked(queue) && queue.alarm().deadLetterWait() == null) {
                 deadLetterCount = deadLetterCount == null ? deadLetterCount() : deadLetterCount;
                 if (!deadLetterCount.containsKey(deadLetterProducer(queue))) {
                     return true;
@@ -319,7 +319,8 @@ final class AccountInvariantChecker {
                     + queue.gauges().deadLetterBacklog();
             backlog += queue.gauges().deadLetterBacklog();
             QueueModel model = ledger.queue(queue.name());
-            InvariantViolationError.unless(model == null || queue.gauges().ready() <= model.maxReady,
+            InvariantViolationError.unless(model == null || queue.gauges().ready() <= model.maxReady
+                    || queue.alarm().isCongested() && queue.alarm().deadLetterWait() != null,
                     "%s has %d ready messages, limit is %d",
                     queue, queue.gauges().ready(), model == null ? 0 : model.maxReady);
             long[] credit = view.credit(account);

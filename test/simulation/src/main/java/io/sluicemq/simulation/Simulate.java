@@ -1,6 +1,7 @@
 package io.sluicemq.simulation;
 
 import io.sluicemq.simulation.feature.FeatureSimulation;
+import io.sluicemq.simulation.link.TopologySimulation;
 import java.time.Duration;
 import java.util.List;
 import java.util.Locale;
@@ -14,7 +15,7 @@ public final class Simulate {
 
     /**
      * Arguments: first seed, steps per seed, seed count, then any of {@code all}, {@code no-limits}, {@code credit},
-     * {@code filters}, {@code features} and {@code conservation}. Exits with 1 on failure.
+     * {@code filters}, {@code features}, {@code conservation} and {@code topologies}. Exits with 1 on failure.
      */
     public static void main(String[] arguments) {
         long first = Long.parseLong(arguments[0]);
@@ -32,11 +33,12 @@ public final class Simulate {
         long begun = System.nanoTime();
         long found = 0;
         boolean conservation = others.contains("conservation");
+        boolean topologies = others.contains("topologies");
         Map<String, Long> events = new TreeMap<>();
         for (long seed = first; seed < first + count; seed++) {
             String problem = conservation
                     ? ConservationSimulation.run(seed, steps, events)
-                    : problem(seed, steps, limited, credit, filters, statistics);
+                    : topologies ? TopologySimulation.run(seed, steps, events) : problem(seed, steps, limited, credit, filters, statistics);
             if (problem != null) {
                 System.out.println(problem);
                 found++;
@@ -48,7 +50,7 @@ public final class Simulate {
                         Duration.ofNanos(System.nanoTime() - begun).toSeconds());
             }
         }
-        System.out.println(conservation ? events : statistics);
+        System.out.println(conservation || topologies ? events : statistics);
         if (found > 0) {
             System.exit(1);
         }

@@ -146,7 +146,8 @@ public final class EventPublisher implements EventSource.Subscribers {
         inFlight.release(1);
         LoopContext here = target.home();
         CapacityAccount account = target.queue().account();
-        if (target.queue().gauges().ready() >= MAX_BACKLOG
+        if (target.queue().gauges().ready() >= MAX_BACKLOG || target.queue().alarm().blocksProducers()
+                || target.queue().disk().blocks(false)
                 || (account.parent() instanceof CapacityAccount total && !total.canEverFit(
                         HOST_SHARE_DIVISOR * account.usedBytes(), HOST_SHARE_DIVISOR * account.usedMessages()))) {
             onEventDropped(here, target.queue());

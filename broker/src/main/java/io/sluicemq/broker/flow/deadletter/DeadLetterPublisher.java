@@ -63,10 +63,11 @@ public final class DeadLetterPublisher {
     private final LoopQueues queues;
     private final LoopMemoryTracker memory;
     private final LoopMetrics metrics;
-    private final ArrayDeque<SourceMessage> pending = new ArrayDeque<>();
+    private final SharedBodies bodies;
     private final DeadLetterRouter router;
     private final ArrayDeque<PendingJournalWrite> pendingWrites = new ArrayDeque<>();
     private final AdmissionController admission;
+    private final GrowthAdmission growth;
     /** Has an entry while a queue has blocked or uncharged messages. */
     private final Map<Queue, SourceQueueState> byQueue = new IdentityHashMap<>(0);
     private final Map<Queue, Long> blockedBytes = new IdentityHashMap<>(0);
@@ -85,7 +86,7 @@ public final class DeadLetterPublisher {
             RoutingView host, LoopTasks tasks, LoopStorage storage, LoopQueues queues, LoopMemoryTracker memory,
             LoopMetrics metrics, IntConsumer routeWatchers,
             BiPredicate<QueueSpec, String> createOnDemand) {
-        this.router = new DeadLetterRouter(host, tasks, memory, metrics, routeWatchers, createOnDemand, this);
+        this.bodies = new SharedBodies(storage, memory);
         this.host = host;
         this.storage = storage;
         this.queues = queues;
@@ -94,17 +95,30 @@ public final class DeadLetterPublisher {
         this.admission = new AdmissionController(
                 host, storage.loop(), metrics.counters(), memory, metrics.blockedNanos(),
                 ConnectionIdentity.named("virtual host '" + host.name() + "'"), true);
+        this.growth = new GrowthAdmission(host, storage, memory, admission, this::awaitsJournal, routeWatchers, this::resume);
+        this.router = new DeadLetterRouter(host, tasks, memory, metrics, routeWatchers, createOnDemand, growth, this);
     }
 
     public DeadLetterSink sinkFor(Queue queue) {
         return new DeadLetterSink() {
             @Override
-            public void deadLetter(
+            public boolean deadLetter(
                     Message message, DeadLetterEvent.Reason reason, RejectionDetails rejection, long position,
                     int portion,
                     @Nullable Completion completion) {
-                message.retainBody(); // the source may be uncharged before the target has the message
-                send(new SourceMessage(queue, message, reason, rejection, position, portion, completion, true));
+                // A dead letter that another one causes waits for a later task, so that chains do not recurse.
+                return !sending && isReady()
+                        && send(new SourceMessage(queue, message, reason, rejection, position, portion, completion, true));
+            }
+
+            @Override
+            public boolean isReady() {
+                return !isPaused() && router.heldCount(queue) < HeldDeadLetters.MAX_MESSAGES;
+            }
+
+            @Override
+            public boolean isPaused() {
+                return router.isPaused(queue);
             }
 
             @Override
@@ -135,25 +149,28 @@ public final class DeadLetterPublisher {
         };
     }
 
-    private void send(SourceMessage message) {
-        pending.addLast(message);
-        if (sending) {
-            // Re-entrant call: the outer call publishes this message, which avoids recursion.
-            return;
-        }
+    private boolean send(SourceMessage source) {
+        source.message().retainBody(); // the source may be uncharged before the target has the message
         sending = true;
         try {
-            for (SourceMessage source = pending.pollFirst(); source != null; source = pending.pollFirst()) {
-                router.add(source);
+            boolean taken = router.add(source);
+            if (!taken) {
+                source.message().releaseBody();
             }
+            return taken;
         } finally {
             sending = false;
         }
     }
 
+    private void resume(Queue queue) {
+        router.resume(queue);
+    }
+
     /** Retries the held dead letters after a change of routes or address settings. */
     public void retryHeld() {
         router.retryAll();
+        growth.onRoutesChanged();
     }
 
     public AdmissionController admission() {
@@ -203,6 +220,7 @@ public final class DeadLetterPublisher {
             pendingWrites.poll();
             memory.release(next.request().message().memoryBytes());
         }
+        growth.onJournalCapacity();
         for (Queue queue : queues.all().toArray(Queue[]::new)) {
             queue.onDeadLettersUnblocked();
         }
@@ -211,14 +229,10 @@ public final class DeadLetterPublisher {
     /** @param promised the targets that have promised capacity under their length limit; null for at most once */
     void submit(SourceMessage source, Message deadLetter, List<QueueProxy> targets,
             @Nullable List<QueueProxy> promised) {
-        for (QueueProxy target : targets) {
-            storage.disk().onDeadLettered(source.queue(), target.queue(), deadLetter.sizeBytes());
-            memory.holders().onDeadLettered(source.queue(), target.queue(), deadLetter.memoryBytes());
-        }
         recordDeadLetter(source, deadLetter, targets);
+        Message stored = bodies.share(source, deadLetter, targets);
         admission.submit(
-                new DeadLetterRequest(source, deadLetter, targets.toArray(QueueProxy[]::new), promised),
-                source.queue());
+                new DeadLetterRequest(source, stored, targets.toArray(QueueProxy[]::new), promised), source.queue());
     }
 
     void recordDeadLetter(SourceMessage source, Message deadLetter, List<QueueProxy> targets) {
@@ -404,6 +418,7 @@ public final class DeadLetterPublisher {
         }
 
         private void end() {
+            message().releaseBody();
             uncharged = true; // the request briefly remains in the wait queue
             unchargeNext();
             if (wasBlocked) {

@@ -54,6 +54,9 @@ final class DeadLetterRouter {
     /** A message that circulates through a retry queue could otherwise grow without bound. */
     private static final int MAX_ANNOTATED_HEADER_BYTES = 64 << 10;
 
+    /** The work of one dead letter without its bytes and its routing, so that a slice covers about 400. */
+    private static final long BASE_COST = 5 * WorkScheduler.ENQUEUE_COST;
+
     private static final Logger LOG = LoggerFactory.getLogger(DeadLetterRouter.class);
 
     private final RoutingView host;
@@ -63,10 +66,11 @@ final class DeadLetterRouter {
     private final IntConsumer routeWatchers;
     /** Creates a missing target of a queue, or returns false if the broker does not create that one on demand. */
     private final BiPredicate<QueueSpec, String> createOnDemand;
+    private final GrowthAdmission growth;
     private final DeadLetterPublisher publisher;
     private final MessageRouter<QueueProxy> router = new MessageRouter<>();
     private final TargetQueueSet<QueueProxy> routes = router.targets();
-    /** Queues whose dead letters were expensive to route, and which wait for their next turn. */
+    /** Queues whose dead letters have used up a slice, and which wait for their next turn. */
     private final Set<Queue> yielding = new HashSet<>(0);
 
     private final Map<Queue, HeldDeadLetters> held = new LinkedHashMap<>(0);
@@ -74,7 +78,8 @@ final class DeadLetterRouter {
 
     DeadLetterRouter(
             RoutingView host, LoopTasks tasks, LoopMemoryTracker memory, LoopMetrics metrics, IntConsumer routeWatchers,
-            BiPredicate<QueueSpec, String> createOnDemand, DeadLetterPublisher publisher) {
+            BiPredicate<QueueSpec, String> createOnDemand, GrowthAdmission growth, DeadLetterPublisher publisher) {
+        this.growth = growth;
         this.createOnDemand = createOnDemand;
         this.host = host;
         this.tasks = tasks;
@@ -84,13 +89,15 @@ final class DeadLetterRouter {
         this.publisher = publisher;
     }
 
-    void add(SourceMessage source) {
+    /** Returns false if the queue must keep the message until it is resumed. */
+    boolean add(SourceMessage source) {
         HeldDeadLetters earlier = held.get(source.queue());
-        if (earlier == null) {
-            publish(source);
-        } else {
+        if (earlier != null) {
             earlier.add(source);
+            return true;
         }
+        publish(source);
+        return !growth.isWaiting(source.queue()) || held.containsKey(source.queue());
     }
 
     int heldCount(Queue queue) {
@@ -98,10 +105,9 @@ final class DeadLetterRouter {
         return found == null ? 0 : found.size();
     }
 
-    /** A yielding queue counts as full, so that its backlog keeps further dead letters. */
     long heldBytes(Queue queue) {
-        HeldDeadLetters found = held.get(queue);
-        return isYielding(queue) ? Integer.MAX_VALUE : found == null ? 0 : found.blockedBytes();
+        HeldDeadLetters found = held.isEmpty() ? null : held.get(queue);
+        return found == null ? 0 : found.blockedBytes();
     }
 
     void retryAll() {
@@ -113,6 +119,7 @@ final class DeadLetterRouter {
         Queue queue = source.queue();
         Message message = source.message();
         DeadLetterEvent.Reason reason = source.reason();
+        chargeWork(queue, BASE_COST + message.memoryBytes());
         QueueSpec spec = queue.options().deadLettersByTopic()
                 ? queue.spec().with(QueueSpec.SUBSCRIPTION_TOPIC, message.arrivalAddress(queue.id()))
                 : queue.spec();
@@ -194,6 +201,10 @@ final class DeadLetterRouter {
         } else if (targets.isEmpty()) {
             publisher.recordDeadLetter(source, deadLetter, targets);
             publisher.drop(source);
+        } else if (!growth.tryAdmit(source, deadLetter, targets, table)) {
+            if (held.get(source.queue()) instanceof HeldDeadLetters later) {
+                later.putBack(source);
+            }
         } else if (atLeastOnce) {
             submitWithinLengthLimits(source, table, deadLetter, targets);
         } else {
@@ -238,15 +249,20 @@ final class DeadLetterRouter {
     }
 
     private void chargeWork(Queue source, long work) {
-        if (work > MessageFilter.INLINE_COST && !tasks.matching().tryCharge(work) && yielding.add(source)) {
-            tasks.matching().defer(work, () -> {
+        if (work > 0 && !tasks.matching().tryCharge(work) && yielding.add(source)) {
+            // The barrier keeps dead letters from piling up on their way to a slower loop.
+            tasks.matching().defer(work, () -> tasks.afterAllLoops(() -> {
                 yielding.remove(source);
-                if (held.containsKey(source)) {
-                    held.get(source).drain();
-                }
-                source.onDeadLettersUnblocked();
-            });
+                resume(source);
+            }));
         }
+    }
+
+    void resume(Queue source) {
+        if (held.get(source) instanceof HeldDeadLetters waiting) {
+            waiting.drain();
+        }
+        source.onDeadLettersUnblocked();
     }
 
     private List<QueueProxy> usableTargets(
@@ -296,9 +312,9 @@ final class DeadLetterRouter {
         });
     }
 
-    /** Whether the queue has used up its turn for routing. */
-    boolean isYielding(Queue queue) {
-        return yielding.contains(queue);
+    /** Whether the queue has used up its turn, or its targets must not grow. */
+    boolean isPaused(Queue queue) {
+        return yielding.contains(queue) || growth.isWaiting(queue);
     }
 
     void onHeld(Queue queue, String cause) {

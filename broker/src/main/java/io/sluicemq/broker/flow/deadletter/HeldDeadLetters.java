@@ -24,7 +24,7 @@ import org.jspecify.annotations.Nullable;
 final class HeldDeadLetters {
 
     /** Bounds the work after each topology change. Further dead letters stay in the queue's backlog. */
-    private static final int MAX_MESSAGES = 256;
+    static final int MAX_MESSAGES = 256;
 
     private final Queue queue;
     private final RoutingView host;
@@ -69,14 +69,18 @@ final class HeldDeadLetters {
         return undeliverable.size() + waiting.size();
     }
 
-    /** Returns the size of the messages, or a value above any queue's share once there are too many. */
     long blockedBytes() {
-        return size() >= MAX_MESSAGES ? Integer.MAX_VALUE : bytes;
+        return bytes;
     }
 
     void add(SourceMessage source) {
         waiting.addLast(charge(source, 1));
         drain();
+    }
+
+    /** Takes back the message that has just left, because its targets must not grow. */
+    void putBack(SourceMessage source) {
+        waiting.addFirst(charge(source, 1));
     }
 
     void addUndeliverable(SourceMessage source) {
@@ -106,7 +110,7 @@ final class HeldDeadLetters {
         draining = true;
         int before = size();
         try {
-            while (pendingSteps == 0 && !router.isYielding(queue) && hasNext()) {
+            while (pendingSteps == 0 && !router.isPaused(queue) && hasNext()) {
                 router.publish(charge(waiting.removeFirst(), -1));
             }
         } finally {

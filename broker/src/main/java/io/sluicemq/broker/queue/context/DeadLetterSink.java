@@ -14,11 +14,19 @@ public interface DeadLetterSink {
      * Republishes a message to the dead-letter exchange, and only then records its removal from the queue.
      *
      * @param position the original's journal position; negative if it has none
+     * @param portion the bytes of the original's record, durable or not, that its removal frees; 0 if it has none
      * @param completion has one obligation met when the move is durable; may be null
+     * @return false if the queue must keep the message, and offer it again in a later task once the sink {@link #isReady}
      */
-    void deadLetter(
+    boolean deadLetter(
             Message message, DeadLetterEvent.Reason reason, RejectionDetails rejection, long position, int portion,
             @Nullable Completion completion);
+
+    /** Returns whether the sink takes dead letters. If not, it resumes the queue when it does. */
+    boolean isReady();
+
+    /** Returns whether the next dead letter waits for its turn on the loop, or because its targets must not grow. */
+    boolean isPaused();
 
     /** Returns whether dead letters are waiting for capacity, so that deferrable ones should not be created. */
     boolean hasBlockedDeadLetters();

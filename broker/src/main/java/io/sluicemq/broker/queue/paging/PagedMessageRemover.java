@@ -116,15 +116,16 @@ public final class PagedMessageRemover {
             return; // the timer is set again afterwards
         }
         List<QueueEntry> due = new ArrayList<>();
+        int batch = deadLetters ? 2 * queue.dequeue().deadLetterBacklog().maxLength() : EXPIRY_BATCH;
         long dueMillis = pass == null ? nowMillis : Math.min(nowMillis, pass.startMillis); // a retention may have grown
         PagedIndex toLoad = null;
-        for (int level = 0; level < queue.ready().levels() && due.size() < EXPIRY_BATCH; level++) {
+        for (int level = 0; level < queue.ready().levels() && due.size() < batch; level++) {
             PagedIndex index = queue.ready().findPaged(level);
             if (index == null || pager.isLoading(level)) {
                 continue;
             }
             int priority = level;
-            int max = EXPIRY_BATCH - due.size();
+            int max = batch - due.size();
             toLoad = index.firstStoredExpired(dueMillis) == Long.MAX_VALUE ? toLoad : index;
             index.removeExpired(dueMillis, 0, max,
                     (sequence, location, portion, headerBytes, bodyBytes, expires, pinned) -> due.add(
@@ -133,9 +134,9 @@ public final class PagedMessageRemover {
         if (pass != null) {
             pass.removals += due.size();
         }
-        if (due.size() < EXPIRY_BATCH && toLoad != null) {
+        if (due.size() < batch && toLoad != null) {
             loadExpired(toLoad, dueMillis, nowMillis);
-        } else if (due.size() < EXPIRY_BATCH && pass != null) {
+        } else if (due.size() < batch && pass != null) {
             long wasted = pass.loads - FREE_LOADS_PER_PASS - pass.removals / REMOVALS_PER_FREE_LOAD;
             pausedUntilMillis = nowMillis + Math.clamp(wasted * PAUSE_MILLIS_PER_LOAD, 0, MAX_PAUSE_MILLIS);
             pass = null;

@@ -1,5 +1,7 @@
 package io.sluicemq.broker.queue.pending;
 
+import java.util.Set;
+import java.util.LinkedHashSet;
 import io.sluicemq.api.Completion;
 import io.sluicemq.api.admin.Counter;
 import io.sluicemq.api.message.DeadLetterEvent;
@@ -23,16 +25,16 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Passes a queue's dead letters to its dead-letter sink, in order. A dead letter waits here while its message is
- * read from the journal, or while blocked dead letters fill the queue's share of memory. Beyond that share, waiting
+ * read from the journal, while the sink refuses it, or while blocked dead letters fill the queue's share of memory. Beyond that share, waiting
  * messages are paged out. {@link JournaledMessages} tracks their records for checkpoints and compaction.
  *
- * <p>Invariant: while a dead letter waits, a task or read is pending, or the sink has a blocked dead letter whose
- * completion calls {@link #resume}.
+ * <p>Invariant: while a dead letter waits, a task or read is pending, or the sink is going to call {@link #resume}.
  */
 @LoopOwned
 public final class DeadLetterBacklog {
 
     private static final int BATCH = 256;
+    private static final int MAX_SHORT_LENGTH = 128;
     private static final long BATCH_BYTES = 1 << 20;
     private static final long RETRY_NANOS = TimeUnit.SECONDS.toNanos(5);
 
@@ -46,7 +48,12 @@ public final class DeadLetterBacklog {
             DeadLetterEvent.Reason reason, RejectionDetails rejection, @Nullable Completion completion) {
 
         int memoryBytes() {
-            return (message == null ? Message.OVERHEAD_BYTES : message.memoryBytes()) + rejection.annotationBytes();
+            return (message == null ? 0 : message.memoryBytes()) + entryBytes();
+        }
+
+        /** Excludes a message in memory, which other queues may share, and which is therefore retained separately. */
+        int entryBytes() {
+            return (message == null ? Message.OVERHEAD_BYTES : 0) + rejection.annotationBytes();
         }
     }
 
@@ -60,6 +67,8 @@ public final class DeadLetterBacklog {
     private boolean busy;
     /** Whether recovered dead letters wait for their targets to be recovered. */
     private boolean recovering;
+    /** Null unless the dead letters of other queues wait for the congestion to end. */
+    private @Nullable Set<Runnable> congestionWaiters;
 
     DeadLetterBacklog(QueueState queue) {
         this.queue = queue;
@@ -69,10 +78,43 @@ public final class DeadLetterBacklog {
         return waiting.size();
     }
 
-    /** Returns the number of dead letters that are blocked by a full address, or wait behind one that is. */
-    int blockedCount() {
-        int blocked = queue.deadLetters().blockedDeadLetters();
-        return blocked == 0 ? 0 : blocked + waiting.size();
+    public long memoryBytes() {
+        return memoryBytes + queue.deadLetters().blockedDeadLetterBytes();
+    }
+
+    /** Returns the length from which evictions wait. The entries cannot be paged out, so it falls with the share of memory. */
+    public int maxLength() {
+        return Math.clamp(queue.memory().maxResidentBytesWhenLow() / Message.OVERHEAD_BYTES / 2, 1, MAX_SHORT_LENGTH);
+    }
+
+    /** Returns whether the first dead letter waits for a route or for the capacity of an address. */
+    boolean awaitsAddress() {
+        return queue.deadLetters().blockedDeadLetters() > 0 && !queue.deadLetters().isPaused();
+    }
+
+    /** Returns whether dead letters arise faster than they leave. A full address has its own, longer limit. */
+    boolean isCongested() {
+        return !waiting.isEmpty() && (waiting.size() >= maxLength() || memoryBytes > queue.memory().maxResidentBytes()) && !awaitsAddress();
+    }
+
+    /** Runs a task once, as soon as other queues no longer see this one as congested. */
+    public void afterCongestion(Runnable task) {
+        if (congestionWaiters == null) {
+            congestionWaiters = new LinkedHashSet<>();
+        }
+        congestionWaiters.add(task);
+        publishCongestion();
+    }
+
+    private void publishCongestion() {
+        boolean congested = isCongested();
+        if (congested != queue.alarm().isCongested()) {
+            queue.alarm().congested(congested);
+        }
+        if (!congested && congestionWaiters instanceof Set<Runnable> waiters) {
+            congestionWaiters = null;
+            waiters.forEach(Runnable::run);
+        }
     }
 
     /** Returns the dead letters that a full address blocks, and those that wait behind them, in order. */
@@ -90,16 +132,43 @@ public final class DeadLetterBacklog {
         return queue.memory().maxResidentBytes() - queue.deadLetters().blockedDeadLetterBytes();
     }
 
-    /** Adds a message or placeholder. Its record, if any, must be registered as a pending dead letter. */
+    /** Adds a retained message or placeholder. Its record, if any, must be registered as a pending dead letter. */
     void add(
             Message message, DeadLetterEvent.Reason reason, RejectionDetails rejection, long location, int portion,
             @Nullable Completion completion) {
-        if (waiting.isEmpty() && message.hasContent() && freeBytes() > 0) {
-            queue.deadLetters().deadLetter(
-                    message, reason, rejection, releaseIfTransient(location, portion), portion, completion);
+        if (waiting.isEmpty() && message.hasContent() && freeBytes() > 0
+                && offer(message, reason, rejection, location, portion, completion)) {
+            queue.dequeue().releaseMemory(message);
             return;
         }
-        boolean resident = message.hasContent() && memoryBytes + message.memoryBytes() <= freeBytes();
+        WaitingDeadLetter kept = keep(message, reason, rejection, location, portion, completion);
+        append(kept);
+        if (kept.message == null) {
+            queue.dequeue().releaseMemory(message);
+        }
+    }
+
+    /** Returns whether the sink has taken the message. A transient record is released only then. */
+    private boolean offer(
+            Message message, DeadLetterEvent.Reason reason, RejectionDetails rejection, long location, int portion,
+            @Nullable Completion completion) {
+        boolean isTransient = PagedIndex.isTransient(location);
+        boolean taken = queue.deadLetters().deadLetter(message, reason, rejection,
+                isTransient ? QueueEntry.NOT_JOURNALED : location, location == PagedIndex.IN_MEMORY ? 0 : portion,
+                completion);
+        if (taken && isTransient) {
+            queue.journal().releaseTransient(queue.journaled().completeDeadLetter(PagedIndex.position(location)),
+                    portion);
+        }
+        return taken;
+    }
+
+    /** Returns the entry of a message, which is paged out beyond the queue's share of memory. */
+    private WaitingDeadLetter keep(
+            Message message, DeadLetterEvent.Reason reason, RejectionDetails rejection, long location, int portion,
+            @Nullable Completion completion) {
+        boolean resident = message.hasContent()
+                && memoryBytes() + message.memoryBytes() <= queue.memory().maxResidentBytesWhenLow();
         long stored = location;
         int storedPortion = portion;
         if (!resident && location == PagedIndex.IN_MEMORY) {
@@ -116,8 +185,8 @@ public final class DeadLetterBacklog {
         if (!resident && message.hasContent()) {
             queue.counters().addPagedOut(message.memoryBytes());
         }
-        append(new WaitingDeadLetter(resident ? message : null, stored, storedPortion, message.sizeBytes(),
-                message.charge(), reason, retain(rejection), completion));
+        return new WaitingDeadLetter(resident ? message : null, stored, storedPortion, message.sizeBytes(),
+                message.charge(), reason, retain(rejection), completion);
     }
 
     /** Annotations cannot be paged out, so those beyond the queue's share of memory are dropped. */
@@ -126,27 +195,31 @@ public final class DeadLetterBacklog {
             queue.counters().add(Counter.ANNOTATIONS_DROPPED, 1);
             return RejectionDetails.of(rejection.description());
         }
-        annotationBytes += rejection.annotationBytes();
         return rejection;
     }
 
     private void append(WaitingDeadLetter deadLetter) {
         waiting.add(deadLetter);
-        addMemory(deadLetter.memoryBytes());
+        count(deadLetter, 1);
         resume();
     }
 
-    private void addMemory(long delta) {
-        memoryBytes += delta;
-        queue.memory().adjust(delta);
+    private void count(WaitingDeadLetter deadLetter, long sign) {
+        memoryBytes += sign * deadLetter.memoryBytes();
+        annotationBytes += sign * deadLetter.rejection.annotationBytes();
+        queue.memory().adjust(sign * deadLetter.entryBytes());
     }
 
     /** Continues asynchronously if the sink can take more dead letters. */
     public void resume() {
-        if (!busy && !recovering && !waiting.isEmpty() && freeBytes() > 0 && !queue.isFrozen()) {
+        if (waiting.isEmpty()) {
+            return;
+        }
+        if (!busy && !recovering && freeBytes() > 0 && queue.deadLetters().isReady() && !queue.isFrozen()) {
             busy = true;
             queue.loop().execute(() -> new DeadLetterBatch().start());
         }
+        publishCongestion();
     }
 
     /** Adds the recovered dead letters, which wait for {@link #start}. */
@@ -173,25 +246,28 @@ public final class DeadLetterBacklog {
         return queue.journaled().deadLetterPosition(PagedIndex.position(deadLetter.location));
     }
 
-    /** Returns the position of the durable record, if there is one. */
-    private long releaseIfTransient(long location, int portion) {
-        if (!PagedIndex.isTransient(location)) {
-            return location;
-        }
-        queue.journal().releaseTransient(queue.journaled().completeDeadLetter(PagedIndex.position(location)), portion);
-        return QueueEntry.NOT_JOURNALED;
-    }
-
-    private void sendFirst(Message message) {
+    /** Returns whether the sink has taken the first message. */
+    private boolean sendFirst(Message message) {
         // It stays first during these calls, so that a re-entrant dead letter cannot overtake it.
         WaitingDeadLetter first = waiting.getFirst();
-        long position = releaseIfTransient(first.location, first.portion);
-        addMemory(-first.memoryBytes());
-        annotationBytes -= first.rejection.annotationBytes();
+        if (first.message == null) {
+            queue.memory().retain(message);
+        }
+        count(first, -1);
         queue.dequeue().correctSize(message, first.sizeBytes);
         waiting.removeFirst();
-        queue.deadLetters().deadLetter(message, first.reason, first.rejection, position, first.portion,
-                first.completion);
+        if (offer(message, first.reason, first.rejection, first.location, first.portion, first.completion)) {
+            queue.memory().release(message);
+            return true;
+        }
+        WaitingDeadLetter kept =
+                keep(message, first.reason, first.rejection, first.location, first.portion, first.completion);
+        waiting.addFirst(kept);
+        count(kept, 1);
+        if (kept.message == null) {
+            queue.memory().release(message);
+        }
+        return false;
     }
 
     private void dropFirst() {
@@ -199,8 +275,7 @@ public final class DeadLetterBacklog {
         long position = queue.journaled().completeDeadLetter(PagedIndex.position(first.location));
         long location = PagedIndex.isTransient(first.location) ? position + PagedIndex.TRANSIENT : position;
         queue.dequeue().removeFromJournal(location, first.portion, false, first.completion);
-        addMemory(-first.memoryBytes());
-        annotationBytes -= first.rejection.annotationBytes();
+        count(first, -1);
         queue.dequeue().releaseAccounts(first.sizeBytes, first.charge);
     }
 
@@ -243,10 +318,12 @@ public final class DeadLetterBacklog {
             int sent = 0;
             for (; sent < count; sent++) {
                 WaitingDeadLetter first = waiting.getFirst();
-                if (first.message == null && messages.isEmpty() || sent > 0 && freeBytes() <= 0) {
+                if (first.message == null && messages.isEmpty() || sent > 0 && freeBytes() <= 0
+                        || !queue.deadLetters().isReady()
+                        || !sendFirst(
+                                first.message == null ? messages.removeFirst().charge(first.charge) : first.message)) {
                     break;
                 }
-                sendFirst(first.message == null ? messages.removeFirst().charge(first.charge) : first.message);
             }
             batchSize = Math.clamp(sent < count ? sent : 2L * batchSize, 1, BATCH);
             // If compaction has moved the record, the read is repeated at once.
@@ -262,8 +339,9 @@ public final class DeadLetterBacklog {
 
         private void finish() {
             busy = false;
+            queue.onReadCompleted(); // first, so that the evictions that have waited count as congestion
             resume();
-            queue.onReadCompleted();
+            publishCongestion();
         }
     }
 }

@@ -1,5 +1,6 @@
 package io.sluicemq.broker.queue.pending;
 
+import io.sluicemq.broker.resource.container.DeadLetterWait;
 import io.sluicemq.api.Completion;
 import io.sluicemq.api.admin.BrokerEvent;
 import io.sluicemq.api.consumer.Delivery.Outcome;
@@ -87,7 +88,6 @@ public final class DequeueHandler {
         // A commit takes over the capacity only if the queue had no dead-letter address when it was admitted.
         if (deadLetterReason(entry, reason) instanceof DeadLetterEvent.Reason cause && !entry.capacityTransferred()
                 && deadLetters(cause)) {
-            releaseMemory(entry.queuedMessage());
             deadLetter(entry, cause, completion);
             return;
         }
@@ -129,7 +129,13 @@ public final class DequeueHandler {
     /** Producers keep causing overflow, so those dead letters must not accumulate without bound. */
     private boolean deadLetters(DeadLetterEvent.Reason reason) {
         return queue.options().deadLetters(reason)
-                && (reason != DeadLetterEvent.Reason.MAX_LENGTH || !isDeadLetterBacklogFull());
+                && (reason != DeadLetterEvent.Reason.MAX_LENGTH || !isDeadLetterBacklogFull() || !isBlockedForLong());
+    }
+
+    private boolean isBlockedForLong() {
+        return deadLetterBacklog.awaitsAddress()
+                || queue.alarm().deadLetterWait() instanceof DeadLetterWait wait
+                        && wait.cause() != DeadLetterWait.Cause.CONGESTION;
     }
 
     /** Releases an incoming message that the length limit refuses, and dead-letters it if the settings say so. */
@@ -139,8 +145,8 @@ public final class DequeueHandler {
                 && deadLetters(DeadLetterEvent.Reason.MAX_LENGTH)) {
             QueueEntry entry = new QueueEntry(queue, message, 0, QueueEntry.NEVER);
             entry.setRecord(position, portion);
+            queue.memory().retain(message);
             deadLetter(entry, DeadLetterEvent.Reason.MAX_LENGTH, null);
-            queue.memory().releaseUnretained(message);
         } else {
             releaseRejected(message, position, portion, true);
             if (!message.deaths().isEmpty()) { // a dead letter has no producer that could send it again
@@ -244,6 +250,7 @@ public final class DequeueHandler {
         queue.expiryIndex().onRemoved(entry);
     }
 
+    /** The backlog takes over the memory of the message. */
     private void deadLetter(QueueEntry entry, DeadLetterEvent.Reason reason, @Nullable Completion completion) {
         Message message = entry.queuedMessage();
         queue.journaled().addDeadLetter(
@@ -280,7 +287,7 @@ public final class DequeueHandler {
 
     /** Returns whether so many dead letters are blocked that consumers must not cause more. */
     public boolean isDeadLetterBacklogFull() {
-        int blocked = hasDeadLettered || queue.options().deadLetters() ? deadLetterBacklog.blockedCount() : 0;
+        int blocked = hasDeadLettered || queue.options().deadLetters() ? queue.deadLetters().blockedDeadLetters() + deadLetterBacklog.size() : 0;
         // A target may be missing for long, so at-least-once dead letters may fill the queue's share of memory.
         return blocked >= MAX_BLOCKED_DEAD_LETTERS
                 && (!queue.options().deadLettersAtLeastOnce()
@@ -289,6 +296,6 @@ public final class DequeueHandler {
 
     /** Returns whether expiry and overflow must leave messages in the queue until dead letters are unblocked. */
     public boolean mustDeferEviction() {
-        return queue.options().deadLettersAtLeastOnce() && isDeadLetterBacklogFull();
+        return deadLetterBacklog.isCongested() || queue.options().deadLettersAtLeastOnce() && isDeadLetterBacklogFull();
     }
 }

@@ -1,5 +1,6 @@
 package io.sluicemq.broker.queue.pending;
 
+import io.sluicemq.broker.resource.container.QueueAlarmState;
 import io.sluicemq.api.admin.BrokerEvent;
 import io.sluicemq.api.message.ConnectionIdentity;
 import io.sluicemq.api.message.DeadLetterEvent;
@@ -53,6 +54,7 @@ public abstract class QueueState implements QueueEntryOwner, TopicRing.Member {
 
     private final QueueJournal journal;
     private final DeadLetterSink deadLetters;
+    private final QueueAlarmState alarm = new QueueAlarmState();
     private final LoopMemoryTracker memory;
     private final QueueServices services;
     private final Holder holder;
@@ -127,6 +129,11 @@ public abstract class QueueState implements QueueEntryOwner, TopicRing.Member {
 
     public final QueueJournal journal() {
         return journal;
+    }
+
+    /** May be called on any loop. */
+    public final QueueAlarmState alarm() {
+        return alarm;
     }
 
     public final DeadLetterSink deadLetters() {

@@ -46,10 +46,10 @@ public final class QueueDiskState {
         return Math.min(storedBytes, recentPortionBytes);
     }
 
-    /** Returns whether {@link #blocks} has changed. */
+    /** Returns whether a message that has had to wait may pass now. */
     public boolean onEmpty() {
-        set(PERSISTENT, false);
-        return set(TRANSIENT, false) && isLimited();
+        boolean stored = set(PERSISTENT, false);
+        return (set(TRANSIENT, false) || stored) && isLimited();
     }
 
     public boolean storesPersistent() {

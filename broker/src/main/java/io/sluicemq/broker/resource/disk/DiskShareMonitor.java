@@ -45,6 +45,7 @@ public final class DiskShareMonitor {
     private boolean changedMeanwhile;
     private boolean dueMeanwhile;
     private boolean anyLimited;
+    private boolean reclaiming;
     private long alarms;
     private int holders;
 
@@ -102,12 +103,12 @@ public final class DiskShareMonitor {
             changedMeanwhile = true;
         } else {
             long delay = DELAY_NANOS + DELAY_NANOS_PER_HOLDER * holders;
-            timer.start(anyLimited ? delay : delay * UNLIMITED_DELAY_FACTOR, this::sampleNow);
+            timer.start(anyLimited || reclaiming ? delay : delay * UNLIMITED_DELAY_FACTOR, this::sampleNow);
         }
     }
 
     private DiskShares divide(DiskShares.Sample sample) {
-        return new DiskShares(journal.space().capacityBytes(), journal.space().usage(), sample);
+        return new DiskShares(journal.space().capacityBytes(), journal.space().writableBytes(), journal.space().usage(), sample);
     }
 
     /** One sample, which visits each loop in turn to measure, and then again to apply the result. */
@@ -170,10 +171,11 @@ public final class DiskShareMonitor {
             boolean notify = changed || limited != anyLimited;
             alarms += limited && !anyLimited ? 1 : 0;
             anyLimited = limited;
+            reclaiming = shares.awaitsReclaim();
             holders = visited;
             publishUsage(shares);
             long step = Math.max(Math.max(MIN_STEP_BYTES, shares.freeBytes() / STEPS_PER_FREE_SPACE),
-                    (shares.capacityBytes() / 3 * 2 - shares.usedBytes()) / 2);
+                    (shares.writableBytes() - shares.capacityBytes() / 3) / 2);
             for (LoopDiskTracker each : loops) {
                 each.loop().execute(() -> {
                     if (notify) {
@@ -186,7 +188,7 @@ public final class DiskShareMonitor {
             sampling = false;
             if (dueMeanwhile) {
                 sampleNow();
-            } else if (changedMeanwhile || changed) { // the marks of source queues depend on those of their targets
+            } else if (changedMeanwhile || changed || reclaiming) {
                 sampleLater();
             }
         }

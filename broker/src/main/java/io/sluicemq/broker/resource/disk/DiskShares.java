@@ -26,6 +26,7 @@ final class DiskShares {
 
     /** A record can exceed the size of its message by its names and dead-letter events, and a segment has unreclaimable gaps. */
     private static final double MAX_OVERHEAD_FACTOR = 4;
+    private static final int RECLAIM_DIVISOR = 8;
     private static final int RESUME_DIVISOR = 16;
     private static final long MAX_RESUME_BYTES = 64L << 20;
 
@@ -68,6 +69,7 @@ final class DiskShares {
 
     private final long capacityBytes;
     private final long usedBytes;
+    private final long writableBytes;
     /** The users and applications of which even an empty queue or connection is limited. */
     private final Set<Holder> limitedParents;
     private final double overheadFactor;
@@ -76,10 +78,11 @@ final class DiskShares {
     /** The charges of applications, users and virtual hosts. */
     private final Map<Holder, Long> charges = new HashMap<>();
 
-    DiskShares(long capacityBytes, JournalSpace.Usage measured, Sample sample) {
+    DiskShares(long capacityBytes, long writableBytes, JournalSpace.Usage measured, Sample sample) {
         long min = sample.users.values().stream().mapToLong(Range::min).sum();
         long max = sample.users.values().stream().mapToLong(Range::sum).sum();
         this.capacityBytes = capacityBytes;
+        this.writableBytes = writableBytes;
         this.usedBytes = Math.clamp(max, measured.minBytes(), measured.maxBytes());
         this.overheadFactor = Math.clamp((double) usedBytes / Math.max(1, max), 1, MAX_OVERHEAD_FACTOR);
         this.connectionBytes = sample.connectionBytes;
@@ -114,6 +117,17 @@ final class DiskShares {
 
     long freeBytes() {
         return Math.max(0, capacityBytes - usedBytes);
+    }
+
+    /** Returns the free bytes that need neither a checkpoint nor compaction before they can be written. */
+    long writableBytes() {
+        return Math.min(writableBytes, freeBytes());
+    }
+
+    /** Whether the journal is nearly full although much of it is free, as after a purge. */
+    boolean awaitsReclaim() {
+        long margin = capacityBytes / RECLAIM_DIVISOR;
+        return writableBytes < margin && freeBytes() - writableBytes > margin;
     }
 
     /** No holder reaches its limit while half of the capacity is free. */

@@ -20,13 +20,10 @@ import java.util.Set;
 @LoopOwned
 public final class LoopDiskTracker {
 
-    /** Many source queues can share a dead-letter queue, so each gets only a small part of what is left. */
-    private static final int DEAD_LETTER_WEIGHT = 16;
+    /** The part of the capacity that a lone virtual host leaves to the others. */
+    private static final int RESERVE_DIVISOR = 16;
 
     private static final double MAX_KEPT_PART = 0.875;
-
-    /** The bytes that a queue has dead-lettered to a queue at its limit, which has no producers of its own to block. */
-    private record DeadLettered(QueueDiskState target, long bytes) {}
 
     /** Receives the result of a sample, after all loops have updated their marks. */
     public interface Listener {
@@ -52,8 +49,7 @@ public final class LoopDiskTracker {
     private final Set<ConnectionDiskState> connections = new LinkedHashSet<>();
     /** Closed connections whose XA branches still have messages in the journal. */
     private final Set<ConnectionDiskState> closed = new LinkedHashSet<>();
-    private final Map<MessageContainer, DeadLettered> deadLettered = new HashMap<>();
-    private DiskShares shares = new DiskShares(0, new JournalSpace.Usage(0, 0), new DiskShares.Sample());
+    private DiskShares shares = new DiskShares(0, 0, new JournalSpace.Usage(0, 0), new DiskShares.Sample());
     private Runnable onChanged = () -> {};
     private boolean sampleRequested;
     private boolean marksChanged;
@@ -138,7 +134,6 @@ public final class LoopDiskTracker {
 
     /** Unblocks the producers of a deleted queue. */
     public void remove(MessageContainer queue) {
-        deadLettered.remove(queue);
         if (tracked.remove(queue)) {
             requestSample();
         }
@@ -153,16 +148,21 @@ public final class LoopDiskTracker {
         }
     }
 
-    public void onDeadLettered(MessageContainer source, MessageContainer target, long bytes) {
-        if (target.disk().isLimited() && !source.isRemoved()) {
-            track(source);
-            deadLettered.merge(source, new DeadLettered(target.disk(), bytes),
-                    (earlier, later) -> new DeadLettered(later.target, earlier.bytes + bytes));
-        }
+    /**
+     * Returns whether a queue at its share refuses a message that also frees space elsewhere. An empty one accepts it while
+     * the disk has a reserve, because the space that its user must free may be reachable only through this queue.
+     */
+    public boolean limitsNetGrowth(QueueDiskState queue) {
+        return queue.storesPersistent() || queue.storesTransient() || !hasReserve(shares);
     }
 
-    private long deadLetteredBytes(MessageContainer queue) {
-        return deadLettered.get(queue) instanceof DeadLettered known ? known.bytes : 0;
+    /** Returns whether the broker's own writes must leave the remaining space to clients until more is reclaimed. */
+    public boolean awaitsReclaim() {
+        return shares.awaitsReclaim();
+    }
+
+    private static boolean hasReserve(DiskShares shares) {
+        return shares.freeBytes() > shares.capacityBytes() / RESERVE_DIVISOR;
     }
 
     private static long storedBytes(MessageContainer queue) {
@@ -178,7 +178,6 @@ public final class LoopDiskTracker {
     /** Returns the number of holders visited. */
     int addTo(DiskShares.Sample sample) {
         sampleRequested = false;
-        deadLettered.values().removeIf(each -> !each.target.isLimited());
         closed.removeIf(each -> each.bytes() == 0 && connections.remove(each));
         for (MessageContainer queue : tracked) {
             if (queue.account().usedMessages() == 0) {
@@ -188,7 +187,7 @@ public final class LoopDiskTracker {
                 publisherBytes(queue, charges).forEach((holder, bytes) -> sample.add(holder, bytes, 0));
             } else {
                 long bytes = storedBytes(queue);
-                sample.add(queue.holder(), bytes + deadLetteredBytes(queue), queue.disk().samplePortionBytes(bytes));
+                sample.add(queue.holder(), bytes, queue.disk().samplePortionBytes(bytes));
             }
         }
         connectionsUseSpace = false;
@@ -207,14 +206,14 @@ public final class LoopDiskTracker {
     boolean apply(DiskShares next, Report report) {
         Collection<? extends MessageContainer> affected =
                 next.limitedParents().equals(shares.limitedParents()) ? tracked : queues;
+        boolean changed = marksChanged || hasReserve(next) != hasReserve(shares)
+                || next.awaitsReclaim() != shares.awaitsReclaim();
         shares = next;
-        boolean changed = marksChanged;
         marksChanged = false;
         for (MessageContainer queue : affected) {
             changed |= mark(queue, report);
         }
-        tracked.removeIf(queue -> !queue.disk().storesPersistent() && !queue.disk().storesTransient()
-                && !deadLettered.containsKey(queue));
+        tracked.removeIf(queue -> !queue.disk().storesPersistent() && !queue.disk().storesTransient());
         for (ConnectionDiskState connection : connections) {
             changed |= connection.update(shares);
             connection.reportTo(report);
@@ -232,13 +231,12 @@ public final class LoopDiskTracker {
             shrinkIfContended(queue, bytes, report);
             return false;
         }
-        long weightedBytes = bytes + DEAD_LETTER_WEIGHT * deadLetteredBytes(queue);
         boolean wasLimited = queue.disk().isLimited();
-        boolean limited = shares.limits(queue.holder(), weightedBytes, wasLimited);
+        boolean limited = shares.limits(queue.holder(), bytes, wasLimited);
         if (wasLimited && !limited) {
             queue.requestPageOut();
         }
-        if (weightedBytes > 0) {
+        if (bytes > 0) {
             report.add(queue.holder(), bytes, limited);
         }
         if (limited && bytes > 0) {

@@ -49,8 +49,6 @@ public final class MemoryHolderTracker {
     private final MemorySamples samples;
     private final Runnable pageOut;
     private final Runnable reportUsage;
-    /** The bytes that each queue has dead-lettered to marked queues during this alarm. */
-    private final Map<MessageContainer, Long> deadLetteredBytes = new IdentityHashMap<>();
 
     private Consumer<LargestHolders> sessionsInMemory = _ -> {};
     private Consumer<LargestHolders> sessionsOnDisk = _ -> {};
@@ -111,8 +109,6 @@ public final class MemoryHolderTracker {
             alarm = active;
             scanTimer.cancel();
             scannedShareBytes = Long.MAX_VALUE;
-            deadLetteredBytes.keySet().forEach(queue -> queue.alarm().deadLetterTarget(null));
-            deadLetteredBytes.clear();
             markQueues();
         } else if (alarm) {
             updateFree();
@@ -129,31 +125,16 @@ public final class MemoryHolderTracker {
 
     /** Marks a growing queue immediately, because a fast producer could use up the reserve before the next scan. */
     public void onEnqueued(MessageContainer queue) {
-        if (alarm && !queue.isRemoved() && !queue.alarm().exceedsShare()
+        if (alarm && !queue.isRemoved() && !queue.alarm().blocksProducers()
                 && queue.gauges().memoryBytes() > workingSetBytes()) {
             samples.set(queue.holder(), queue.gauges().memoryBytes());
             mark(queue, !fitsShare(queue));
         }
     }
 
-    /** A dead-letter queue has no producers of its own, so its growth is charged to those of its source queues. */
-    public void onDeadLettered(MessageContainer source, MessageContainer target, long bytes) {
-        if (alarm
-                && !source.isRemoved()
-                && target.alarm().exceedsShare()
-                && deadLetteredBytes.merge(source, bytes, Long::sum) > workingSetBytes()) {
-            source.alarm().deadLetterTarget(target.alarm());
-            source.onShareReached();
-        }
-    }
-
     /** Unblocks the producers of a deleted queue. */
     public void onRemoved(MessageContainer queue) {
         mark(queue, false);
-        if (deadLetteredBytes.remove(queue) != null) {
-            queue.alarm().deadLetterTarget(null);
-            refreshSessions();
-        }
     }
 
     private void markQueues() {
@@ -246,8 +227,8 @@ public final class MemoryHolderTracker {
     }
 
     private void mark(MessageContainer queue, boolean exceeds) {
-        if (queue.alarm().exceedsShare() != exceeds) {
-            queue.alarm().exceedsShare(exceeds);
+        if (queue.alarm().blocksProducers() != exceeds) {
+            queue.alarm().blocksProducers(exceeds);
             if (exceeds) {
                 budget.sampled().countDenial();
                 queue.onShareReached();

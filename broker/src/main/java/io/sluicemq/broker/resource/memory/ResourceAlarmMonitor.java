@@ -1,5 +1,7 @@
 package io.sluicemq.broker.resource.memory;
 
+import java.util.Set;
+import java.util.LinkedHashSet;
 import io.sluicemq.api.admin.BrokerEvent;
 import io.sluicemq.api.admin.BrokerEvent.Field;
 import io.sluicemq.api.admin.ResourceAlarmView;
@@ -33,6 +35,7 @@ public final class ResourceAlarmMonitor {
     private final Observer observer;
     private final EventSource events;
     private Runnable listener = () -> {};
+    private final Set<Runnable> waiters = new LinkedHashSet<>();
     private String diskReason = "";
     private @Nullable String memoryReason;
     private boolean diskShareReached;
@@ -107,7 +110,16 @@ public final class ResourceAlarmMonitor {
 
     /** Re-evaluates which of this loop's sessions are blocked. */
     public void refreshSessions() {
+        if (!waiters.isEmpty()) {
+            waiters.forEach(loop::execute);
+            waiters.clear();
+        }
         listener.run();
+    }
+
+    /** Runs a task once, after the next change of an alarm or of a queue's share. It is for work without a session. */
+    public void onNextChange(Runnable task) {
+        waiters.add(task);
     }
 
     public boolean isActive() {

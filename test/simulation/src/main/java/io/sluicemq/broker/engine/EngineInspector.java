@@ -85,9 +85,9 @@ public final class EngineInspector {
         return false;
     }
 
-    /** Whether dead-lettering from the queue waits for address or journal capacity. */
+    /** Whether dead-lettering from the queue waits for a share, or for address or journal capacity. */
     public boolean deadLettersBlocked(Queue queue) {
-        return host() != null && host().queueHost(queue.loop().index()).deadLettersFor(queue).hasBlockedDeadLetters();
+        return queue.alarm().deadLetterWait() != null || host() != null && host().queueHost(queue.loop().index()).deadLettersFor(queue).hasBlockedDeadLetters();
     }
 
     /**
@@ -157,7 +157,7 @@ public final class EngineInspector {
                 }
                 mustBeBehind |= !taken.add(target);
             }
-            boolean awaitsAlarm = request.mayRetry() && !admission.isInternal() && mayAwaitAlarm(request);
+            boolean awaitsAlarm = request.mayRetry() && (admission.isInternal() ? request.targets().length == 0 : mayAwaitAlarm(request));
             all.add(new BlockedRequestView(
                     request, admission.client().toString(), admission.describe(request, request.scope()),
                     admission.isInternal(), queues, accounts, request.publishes(), request.sizeBytes(),

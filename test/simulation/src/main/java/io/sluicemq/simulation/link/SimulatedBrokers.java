@@ -46,6 +46,10 @@ abstract class SimulatedBrokers {
         return 30_000;
     }
 
+    List<String> virtualHosts() {
+        return List.of("/");
+    }
+
     <T> T pick(List<T> choices) {
         return choices.get(random.nextInt(choices.size()));
     }

@@ -84,9 +84,8 @@ final class SimulatedNode {
         }
         journal = store.journal();
         Supplier<String> nextName = () -> "name-" + names++;
-        List<MessageFormat> formats =
-                List.of(SimulatedMessageFormat.FORMAT, Amqp091MessageFormat.INSTANCE, Amqp10MessageFormat.INSTANCE);
-        BrokerConfig config = new BrokerConfig(List.of("/"), 4 * profile.memoryBytes(), nextName);
+        List<MessageFormat> formats = List.of(SimulatedMessageFormat.FORMAT, Amqp091MessageFormat.INSTANCE, Amqp10MessageFormat.INSTANCE);
+        BrokerConfig config = new BrokerConfig(simulation.virtualHosts(), 4 * profile.memoryBytes(), nextName);
         engine = new BrokerEngine(
                 config.withFormats(formats).withFilters(RemainderSelector::new).withAddressSettings(limits), loops,
                 store, state -> {});
@@ -164,6 +163,18 @@ final class SimulatedNode {
             worked |= random.nextDouble() < probability && socket.transmit();
         }
         return worked;
+    }
+
+    /** Gives the journal's workers further turns. */
+    void stepWorkers(int steps) {
+        int left = steps;
+        while (left > 0 && workers.step(random)) {
+            left--;
+        }
+    }
+
+    Journal journal() {
+        return journal;
     }
 
     boolean hasFailed() {

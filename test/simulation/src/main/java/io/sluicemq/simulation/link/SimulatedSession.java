@@ -23,9 +23,13 @@ abstract class SimulatedSession implements SessionListener {
     BrokerSession session;
 
     SimulatedSession(SimulatedNode node, ManualLoop loop) {
+        this(node, loop, "/");
+    }
+
+    SimulatedSession(SimulatedNode node, ManualLoop loop, String virtualHost) {
         this.loop = loop;
         Broker.SessionSpec spec = new Broker.SessionSpec(
-                "/", UserPrincipal.named("client", UserAccess.ALL), "client", "test", "test", this);
+                virtualHost, UserPrincipal.named("client", UserAccess.ALL), "client", "test", "test", this);
         // Like a real connection, this one is registered after the tasks that restore the queues.
         loop.execute(() -> node.engine.connect(spec, loop, expect(opened -> session = opened)));
     }

@@ -1,0 +1,163 @@
+package io.sluicemq.broker.engine;
+
+import static io.sluicemq.broker.engine.TestBroker.message;
+import static io.sluicemq.broker.engine.TestBroker.persistent;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.sluicemq.api.message.Message;
+import io.sluicemq.api.admin.BacklogView.Finding;
+import io.sluicemq.api.admin.BacklogCause;
+import io.sluicemq.api.admin.Counter;
+import io.sluicemq.api.consumer.Delivery;
+import io.sluicemq.api.session.BrokerSession.Transaction;
+import io.sluicemq.api.topology.TopologyOperations.ExchangeSpec;
+import io.sluicemq.broker.engine.TestBroker.RecordingCallback;
+import io.sluicemq.broker.engine.TestBroker.TestClient;
+import io.sluicemq.broker.queue.Queue;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.stream.IntStream;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+
+/** What the broker adds by dead-lettering stops at the share of its holder. */
+@Tag("full")
+class DeadLetterGrowthTest {
+
+    private static final int DISK_BYTES = 2 << 20;
+    private static final int MEMORY_BYTES = 8 << 20;
+    private static final int SUBSCRIBERS = 50;
+    private static final Map<String, Object> EXPIRES =
+            Map.of("x-message-ttl", 1000, "x-dead-letter-exchange", "", "x-dead-letter-routing-key", "dead");
+
+    private JournaledTestBroker broker = JournaledTestBroker.open(new JournaledTestBroker.Setup(2,
+            JournaledTestBroker.SMALL.withSegmentBytes(32 << 10).withCompaction(0.25, 1 << 30))
+            .withHosts(List.of("/", "other")).withMemory(MEMORY_BYTES));
+    private final TestClient user = broker.connect(0);
+    private final TestClient bystander = broker.connect(1, "other");
+
+    DeadLetterGrowthTest() {
+        broker.disk.setCapacityBytes(DISK_BYTES);
+        broker.advanceMillis(500);
+        bystander.declaresDurable("own", Map.of());
+        user.declaresDurable("dead", Map.of());
+    }
+
+    private void declareFanout(String name, List<String> queues, Map<String, Object> arguments) {
+        user.<Void>asks(reply -> user.client.topology()
+                .declareExchange(new ExchangeSpec(name, "fanout", true, false, false, Map.of()), reply)).result();
+        for (String queue : queues) {
+            user.declaresDurable(queue, arguments);
+            user.binds(name, queue);
+        }
+    }
+
+    private void publishToSubscribers(int messages, int bodyBytes, Map<String, Object> arguments) {
+        declareFanout("topic", IntStream.range(0, SUBSCRIBERS).mapToObj(i -> "s" + i).toList(), arguments);
+        for (int i = 0; i < messages; i++) {
+            user.publishesConfirmed(persistent("topic", "", "x".repeat(bodyBytes))).result();
+        }
+        broker.advanceMillis(3000);
+    }
+
+    private void assertBystanderContinues() {
+        bystander.publishesConfirmed(persistent("", "own", "m")).result();
+        assertThat(bystander.lowCalls).isZero();
+    }
+
+    @Test
+    void shouldStopTheDeadLettersOfManySubscribersAtTheShareOfTheDisk() {
+        publishToSubscribers(80, 1000, EXPIRES);
+
+        assertBystanderContinues();
+        assertThat(broker.states).isEmpty();
+        Queue source = broker.queue("s0");
+        Finding cause = broker.loops.get(source.loop().index()).call(() -> source.backlog().explain(-1).cause());
+        assertThat(cause.kind()).isEqualTo(BacklogCause.DEAD_LETTERS);
+        assertThat(cause.evidence())
+                .isEqualTo("dead letters wait along 's0' -> 'dead', which has reached its share of the disk");
+
+        long received = 0;
+        for (int round = 0; round < 10; round++) {
+            received += user.<Long>asks(reply -> user.client.topology().purgeQueue("dead", reply)).result();
+            broker.advanceMillis(1000);
+        }
+        assertThat(received).isEqualTo(80 * SUBSCRIBERS);
+        assertThat(broker.states).isEmpty();
+    }
+
+    @Test
+    void shouldShareOneBodyAmongTheDeadLettersOfAMessageAcrossARestart() {
+        publishToSubscribers(10, 20_000, EXPIRES);
+
+        broker.checkpoint();
+        broker = broker.crashAndReopen();
+        TestClient reader = broker.connect(0);
+        assertThat(reader.depth("dead")).isEqualTo(10 * SUBSCRIBERS);
+        assertThat(broker.log().space().usage().minBytes()).isLessThan(DISK_BYTES / 2);
+        Delivery first = reader.gets("dead");
+        assertThat(reader.<Message>asks(
+                reply -> reader.client.bodies().load(first.message(), Integer.MAX_VALUE, reply)).result().body())
+                .asString().isEqualTo("x".repeat(20_000));
+
+        reader.settles(first, Delivery.Outcome.ACCEPTED).result();
+        reader.<Long>asks(reply -> reader.client.topology().purgeQueue("dead", reply)).result();
+        broker.advanceMillis(1000);
+        assertThat(broker.retainedRecords()).isZero();
+    }
+
+    @Test
+    void shouldBoundAChainThatDoublesOneMessageThirtyTimes() {
+        for (int step = 0; step < 30; step++) {
+            declareFanout("step" + step, List.of("a" + step, "b" + step),
+                    Map.of("x-max-length", 0, "x-dead-letter-exchange", "step" + (step + 1)));
+        }
+
+        user.loop.run(() -> user.client.producers().publish(message("step0", "", "x"), null, null));
+        RecordingCallback<Void> confirm = bystander.asksLater(reply -> bystander.publish(persistent("", "own", "m"), reply));
+        long longestChain = 0;
+        long earlier = 0;
+        for (int i = 0; i < 2000; i++) {
+            broker.loops.get(i % 2).runIteration();
+            broker.workers.runAll();
+            broker.loops.passTime(1_000_000);
+            assertThat(counter(Counter.MESSAGE_BYTES)).isLessThan(MEMORY_BYTES / 10 * 8);
+            longestChain = Math.max(longestChain, broker.queues().map(Queue::gauges)
+                    .map(gauges -> gauges.describeDeadLetterWait()).filter(Objects::nonNull)
+                    .mapToLong(chain -> chain.split(" -> ").length).max().orElse(0));
+            earlier = i < 1900 ? counter(Counter.DEAD_LETTERED) : earlier;
+        }
+
+        assertThat(counter(Counter.DEAD_LETTERED)).isGreaterThan(earlier);
+        assertThat(longestChain).isGreaterThan(4);
+        confirm.result();
+        assertThat(bystander.lowCalls).isZero();
+    }
+
+    private long counter(Counter counter) {
+        return IntStream.range(0, 2).mapToLong(i -> broker.engine.context(i).metrics().snapshot().get(counter)).sum();
+    }
+
+    @Test
+    void shouldBlockCommitsThatReplaceSharedMessagesWithCopies() {
+        publishToSubscribers(40, 3000, Map.of());
+
+        boolean blocked = false;
+        for (int i = 0; i < 40 * SUBSCRIBERS && !blocked; i++) {
+            Delivery delivery = user.gets("s" + i % SUBSCRIBERS);
+            Transaction transaction = user.loop.call(user.client::beginTransaction);
+            RecordingCallback<Void> commit = user.asks(reply -> {
+                transaction.publish(persistent("", "dead", "y".repeat(3000)));
+                transaction.settle(List.of(delivery), Delivery.Outcome.ACCEPTED);
+                transaction.commit(reply);
+            });
+            broker.advanceMillis(commit.done ? 5 : 1000);
+            blocked = !commit.done;
+        }
+
+        assertThat(blocked).isTrue();
+        assertThat(broker.states).isEmpty();
+        assertBystanderContinues();
+    }
+}

@@ -1,0 +1,22 @@
+package io.sluicemq.simulation.link;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.sluicemq.simulation.SimulationSeeds;
+import java.util.Map;
+import java.util.TreeMap;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+
+@Tag("full")
+class TopologySimulationTest {
+
+    @Test
+    void shouldKeepEveryShapeWithinItsShare() {
+        Map<String, Long> events = new TreeMap<>();
+
+        SimulationSeeds.from(0, 4).forEach(seed -> assertThat(TopologySimulation.run(seed, 600, events)).isNull());
+
+        assertThat(events).containsKeys("bystander's confirm", "copy", "disk above 75%", "waiting dead letters");
+    }
+}
