@@ -21,6 +21,11 @@ public interface CompactionListener {
         return true;
     }
 
+    /** Returns how many moves the current batch may have. The result is positive, and may grow with each prepared move. */
+    default int maxBatchRecords() {
+        return Integer.MAX_VALUE;
+    }
+
     /**
      * Reports durable copies. For each record still in use, the listener must update its references, {@link Journal#retain}
      * the new position and {@link Journal#release} the old one, then call {@link RecordRelocations#markApplied} once.

@@ -280,7 +280,7 @@ final class JournalCompactor {
         }
         long allowed = unpaced ? sliceBytes : Math.clamp(credit, minSliceBytes(), sliceBytes);
         long copied = 0;
-        while (copied < allowed && moveCount < BATCH_RECORDS && toCopy.peek() instanceof JournalSegment segment) {
+        while (copied < allowed && !isBatchFull() && toCopy.peek() instanceof JournalSegment segment) {
             long at = nextLive(segment);
             if (at == LiveRecordSearch.NONE) {
                 toCopy.remove();
@@ -296,7 +296,11 @@ final class JournalCompactor {
                 return endSlice(copied, false);
             }
         }
-        return endSlice(copied, toCopy.isEmpty() || moveCount == BATCH_RECORDS);
+        return endSlice(copied, toCopy.isEmpty() || isBatchFull());
+    }
+
+    private boolean isBatchFull() {
+        return moveCount >= Math.min(BATCH_RECORDS, listener.maxBatchRecords());
     }
 
     /** Returns the size of the copy, which is 0 if the record stays, or {@link JournalClient#NO_CAPACITY}. */

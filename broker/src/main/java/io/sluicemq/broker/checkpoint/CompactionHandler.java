@@ -1,5 +1,6 @@
 package io.sluicemq.broker.checkpoint;
 
+import java.util.stream.Stream;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.broker.eventloop.LoopContext;
@@ -44,14 +45,19 @@ public final class CompactionHandler implements CompactionListener {
     private static final long MISSING = -1;
     private static final int MOVE_BYTES = 2 * Long.BYTES;
     private static final int QUEUES_PER_TASK = 256;
+    /** A queue applies its part of a batch in one task, which other clients wait for. */
+    private static final int MOVES_PER_TASK = 4096;
+    /** Each batch rewrites an index block of each of its queues, so a batch for many queues is larger. */
+    private static final int MOVES_PER_QUEUE = 512;
 
     /** One loop's result of a search. The first loop reads it once all loops are done. */
     private record LoopResult(LongHashSet holders, LongHashSet unreadable) {}
 
     private final LoopContext[] contexts;
     private final Loop home;
-    private Long2LongHashMap recent = new Long2LongHashMap(MISSING);
-    private Long2LongHashMap previous = new Long2LongHashMap(MISSING);
+    /** One map for each batch, because a single one would be rehashed on the loop. */
+    private List<Long2LongHashMap> recent = new ArrayList<>();
+    private List<Long2LongHashMap> previous = new ArrayList<>();
     /** The queues for which the last search found a record. */
     private LongHashSet holders = new LongHashSet();
     /** The queues whose index the last search could not read. */
@@ -176,8 +182,21 @@ public final class CompactionHandler implements CompactionListener {
     }
 
     @Override
+    public int maxBatchRecords() {
+        return Math.clamp((long) MOVES_PER_QUEUE * queueIds.size(), MOVES_PER_TASK, Integer.MAX_VALUE);
+    }
+
+    @Override
     public void onMoved(RecordRelocations moves) {
-        home.execute(() -> afterBarrier(() -> apply(moves)));
+        Long2LongHashMap newPositions = new Long2LongHashMap(MISSING);
+        LongSummaryStatistics range = new LongSummaryStatistics();
+        for (int i = 0; i < moves.size(); i++) {
+            if (!chunks.containsKey(moves.from(i))) {
+                newPositions.put(moves.from(i), moves.to(i));
+                range.accept(moves.from(i));
+            }
+        }
+        home.execute(() -> afterBarrier(() -> apply(moves, newPositions, range)));
     }
 
     /**
@@ -196,18 +215,13 @@ public final class CompactionHandler implements CompactionListener {
         }
     }
 
-    private void apply(RecordRelocations moves) {
-        Long2LongHashMap newPositions = new Long2LongHashMap(MISSING);
-        LongSummaryStatistics range = new LongSummaryStatistics();
-        for (int i = 0; i < moves.size(); i++) {
+    private void apply(RecordRelocations moves, Long2LongHashMap newPositions, LongSummaryStatistics range) {
+        for (int i = 0; i < moves.size() && !chunks.isEmpty(); i++) {
             if (chunks.remove(moves.from(i)) instanceof ChunkIndex.Chunk chunk) {
                 chunkIndex().move(chunk, moves.to(i));
-                continue;
             }
-            newPositions.put(moves.from(i), moves.to(i));
-            recent.put(moves.from(i), moves.to(i));
-            range.accept(moves.from(i));
         }
+        recent.add(newPositions);
         long[] ids = queueIds.stream().mapToLong(Long::longValue).toArray();
         queueIds = new LongHashSet();
         pendingLoops = contexts.length;
@@ -227,7 +241,7 @@ public final class CompactionHandler implements CompactionListener {
     /** Encodes the moves that recovery may need. Call on the first loop. */
     void encode(Loop here, Consumer<ByteBuffer> chunks) {
         here.assertCurrent();
-        for (Long2LongHashMap moves : new Long2LongHashMap[] {previous, recent}) {
+        for (Long2LongHashMap moves : Stream.concat(previous.stream(), recent.stream()).toList()) {
             if (!moves.isEmpty()) {
                 ByteBuffer chunk = ByteBuffer.allocate(1 + moves.size() * MOVE_BYTES).order(ByteOrder.LITTLE_ENDIAN);
                 chunk.put(CheckpointChunkType.MOVES);
@@ -240,6 +254,6 @@ public final class CompactionHandler implements CompactionListener {
     /** Discards moves older than the previous checkpoint. Call on the first loop. */
     void checkpointed() {
         previous = recent;
-        recent = new Long2LongHashMap(MISSING);
+        recent = new ArrayList<>();
     }
 }
