@@ -1,6 +1,5 @@
 package io.sluicemq.broker.queue;
 
-import io.sluicemq.broker.resource.container.DeadLetterWait;
 import io.sluicemq.api.admin.AddressView.ConsumerLag;
 import io.sluicemq.api.admin.StreamView;
 import io.sluicemq.api.message.Message;
@@ -9,6 +8,7 @@ import io.sluicemq.broker.observe.traffic.TrafficRecorder.TrafficSeries;
 import io.sluicemq.broker.queue.entry.QueueConsumer;
 import io.sluicemq.broker.queue.pending.QueueStore;
 import io.sluicemq.broker.queue.slowconsumer.OldestMessageAge;
+import io.sluicemq.broker.resource.container.DeadLetterWait;
 import io.sluicemq.broker.resource.container.MessageContainer;
 import java.util.Comparator;
 import java.util.List;
@@ -104,7 +104,8 @@ public final class QueueGauges implements MessageContainer.Usage {
     @Override
     public long memoryBytes() {
         return residentBytes() + queue.unacked().residentBytes() + queue.scheduled().memoryBytes()
-                + queue.pager().indexBytes() + queue.store().cacheBytes() + queue.dequeue().deadLetterBacklog().memoryBytes()
+                + queue.pager().indexBytes() + queue.store().cacheBytes()
+                + queue.dequeue().deadLetterBacklog().memoryBytes()
                 + (queue.lastValues() == null ? 0 : queue.lastValues().sizeBytes());
     }
 

@@ -2,12 +2,12 @@ package io.sluicemq.broker.transaction;
 
 import static java.util.Objects.requireNonNull;
 
-import io.sluicemq.api.message.BodyStore;
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.Callback;
 import io.sluicemq.api.Completion;
 import io.sluicemq.api.admin.Counter;
 import io.sluicemq.api.consumer.Delivery;
+import io.sluicemq.api.message.BodyStore;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.producer.BlockedReason;
 import io.sluicemq.api.topology.QueueKind;

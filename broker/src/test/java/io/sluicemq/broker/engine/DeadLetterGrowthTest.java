@@ -4,11 +4,11 @@ import static io.sluicemq.broker.engine.TestBroker.message;
 import static io.sluicemq.broker.engine.TestBroker.persistent;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.sluicemq.api.message.Message;
-import io.sluicemq.api.admin.BacklogView.Finding;
 import io.sluicemq.api.admin.BacklogCause;
+import io.sluicemq.api.admin.BacklogView.Finding;
 import io.sluicemq.api.admin.Counter;
 import io.sluicemq.api.consumer.Delivery;
+import io.sluicemq.api.message.Message;
 import io.sluicemq.api.session.BrokerSession.Transaction;
 import io.sluicemq.api.topology.TopologyOperations.ExchangeSpec;
 import io.sluicemq.broker.engine.TestBroker.RecordingCallback;
@@ -115,7 +115,8 @@ class DeadLetterGrowthTest {
         }
 
         user.loop.run(() -> user.client.producers().publish(message("step0", "", "x"), null, null));
-        RecordingCallback<Void> confirm = bystander.asksLater(reply -> bystander.publish(persistent("", "own", "m"), reply));
+        RecordingCallback<Void> confirm =
+                bystander.asksLater(reply -> bystander.publish(persistent("", "own", "m"), reply));
         long longestChain = 0;
         long earlier = 0;
         for (int i = 0; i < 2000; i++) {

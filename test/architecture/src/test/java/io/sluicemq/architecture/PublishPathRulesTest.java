@@ -72,7 +72,8 @@ class PublishPathRulesTest {
                         "QueueJournalAdapter", "FanOutState", // a queue at its share writes nothing
                         "HistoryRecorder", // a history shrinks before any holder reaches its share
                         "HostImport"); // an import fails on a full disk
-        assertThat(usersOf(BROKER + "flow.deadletter.GrowthAdmission", "tryAdmit")).containsOnly("DeadLetterRouter.submit");
+        assertThat(usersOf(BROKER + "flow.deadletter.GrowthAdmission", "tryAdmit"))
+                .containsOnly("DeadLetterRouter.submit");
         assertThat(usersOf(BROKER + "flow.deadletter.DeadLetterPublisher", "submit"))
                 .containsOnly("DeadLetterRouter.submit", "DeadLetterRouter.submitWithinLengthLimits");
     }

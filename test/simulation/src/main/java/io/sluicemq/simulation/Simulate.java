@@ -38,7 +38,9 @@ public final class Simulate {
         for (long seed = first; seed < first + count; seed++) {
             String problem = conservation
                     ? ConservationSimulation.run(seed, steps, events)
-                    : topologies ? TopologySimulation.run(seed, steps, events) : problem(seed, steps, limited, credit, filters, statistics);
+                    : topologies
+                            ? TopologySimulation.run(seed, steps, events)
+                            : problem(seed, steps, limited, credit, filters, statistics);
             if (problem != null) {
                 System.out.println(problem);
                 found++;

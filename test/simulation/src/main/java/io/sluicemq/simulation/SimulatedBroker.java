@@ -233,6 +233,12 @@ public final class SimulatedBroker {
                 any = driveUntil(() -> counters().parkedMessages() < parked, MAX_DELAY_NANOS);
                 contents.waitedUntilNanos = loops.nanoTime();
             }
+            long waiting = waitingDeadLetters();
+            if (!any && waiting > 0) {
+                // The same scan releases the dead letters that wait for such a queue.
+                any = driveUntil(() -> waitingDeadLetters() != waiting, MAX_DELAY_NANOS);
+                contents.waitedUntilNanos = loops.nanoTime();
+            }
             if (!any) {
                 break;
             }
@@ -248,6 +254,11 @@ public final class SimulatedBroker {
             contents.found(queue.name, taken.get(queue), bound == BindingStatus.YES);
         }
         return contents;
+    }
+
+    private long waitingDeadLetters() {
+        return new EngineInspector(engine).queues().stream().filter(each -> each.alarm().deadLetterWait() != null)
+                .mapToLong(each -> each.account().usedMessages()).sum();
     }
 
     /** Deletes the emptied queues, closes the reader and checks for leaks. */

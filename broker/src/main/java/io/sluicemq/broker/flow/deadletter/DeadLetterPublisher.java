@@ -95,7 +95,8 @@ public final class DeadLetterPublisher {
         this.admission = new AdmissionController(
                 host, storage.loop(), metrics.counters(), memory, metrics.blockedNanos(),
                 ConnectionIdentity.named("virtual host '" + host.name() + "'"), true);
-        this.growth = new GrowthAdmission(host, storage, memory, admission, this::awaitsJournal, routeWatchers, this::resume);
+        this.growth =
+                new GrowthAdmission(host, storage, memory, admission, this::awaitsJournal, routeWatchers, this::resume);
         this.router = new DeadLetterRouter(host, tasks, memory, metrics, routeWatchers, createOnDemand, growth, this);
     }
 
@@ -108,7 +109,8 @@ public final class DeadLetterPublisher {
                     @Nullable Completion completion) {
                 // A dead letter that another one causes waits for a later task, so that chains do not recurse.
                 return !sending && isReady()
-                        && send(new SourceMessage(queue, message, reason, rejection, position, portion, completion, true));
+                        && send(new SourceMessage(queue, message, reason, rejection, position, portion, completion,
+                                true));
             }
 
             @Override

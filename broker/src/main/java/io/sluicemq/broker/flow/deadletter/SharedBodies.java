@@ -1,10 +1,9 @@
 package io.sluicemq.broker.flow.deadletter;
 
-import java.util.List;
-import io.sluicemq.broker.eventloop.QueueProxy;
 import io.sluicemq.api.message.BodyStore;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.broker.eventloop.LoopStorage;
+import io.sluicemq.broker.eventloop.QueueProxy;
 import io.sluicemq.broker.journal.BrokerJournal;
 import io.sluicemq.broker.journal.JournalBody;
 import io.sluicemq.broker.resource.memory.LoopMemoryTracker;
@@ -12,6 +11,7 @@ import io.sluicemq.store.ChunkIndex;
 import io.sluicemq.store.ChunkSequence;
 import java.nio.ByteBuffer;
 import java.util.Arrays;
+import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -28,7 +28,8 @@ record SharedBodies(LoopStorage storage, LoopMemoryTracker memory) {
 
     /** Returns the dead letter or a copy with a shared body. The caller must release the body of the result. */
     Message share(SourceMessage source, Message deadLetter, List<QueueProxy> targets) {
-        if (isWorthSharing(source, deadLetter) && targets.stream().anyMatch(each -> each.queue().isJournaled()) && chunksOf(source) instanceof ChunkSequence chunks) {
+        if (isWorthSharing(source, deadLetter) && targets.stream().anyMatch(each -> each.queue().isJournaled())
+                && chunksOf(source) instanceof ChunkSequence chunks) {
             return deadLetter.withBody(new JournalBody(chunks, deadLetter.bodyBytes()),
                     Arrays.copyOf(deadLetter.body(), BodyStore.PREFIX_BYTES));
         }

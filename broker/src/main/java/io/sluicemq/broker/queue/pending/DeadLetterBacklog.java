@@ -1,7 +1,5 @@
 package io.sluicemq.broker.queue.pending;
 
-import java.util.Set;
-import java.util.LinkedHashSet;
 import io.sluicemq.api.Completion;
 import io.sluicemq.api.admin.Counter;
 import io.sluicemq.api.message.DeadLetterEvent;
@@ -19,7 +17,9 @@ import io.sluicemq.broker.queue.index.ScheduledMessage;
 import java.io.IOException;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
+import java.util.LinkedHashSet;
 import java.util.List;
+import java.util.Set;
 import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 
@@ -94,7 +94,8 @@ public final class DeadLetterBacklog {
 
     /** Returns whether dead letters arise faster than they leave. A full address has its own, longer limit. */
     boolean isCongested() {
-        return !waiting.isEmpty() && (waiting.size() >= maxLength() || memoryBytes > queue.memory().maxResidentBytes()) && !awaitsAddress();
+        return !waiting.isEmpty() && (waiting.size() >= maxLength() || memoryBytes > queue.memory().maxResidentBytes())
+                && !awaitsAddress();
     }
 
     /** Runs a task once, as soon as other queues no longer see this one as congested. */

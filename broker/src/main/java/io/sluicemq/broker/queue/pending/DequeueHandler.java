@@ -1,6 +1,5 @@
 package io.sluicemq.broker.queue.pending;
 
-import io.sluicemq.broker.resource.container.DeadLetterWait;
 import io.sluicemq.api.Completion;
 import io.sluicemq.api.admin.BrokerEvent;
 import io.sluicemq.api.consumer.Delivery.Outcome;
@@ -14,6 +13,7 @@ import io.sluicemq.broker.journal.DeadLetterMark;
 import io.sluicemq.broker.observe.metrics.RemovalCounts;
 import io.sluicemq.broker.queue.entry.QueueEntry;
 import io.sluicemq.broker.queue.index.PagedIndex;
+import io.sluicemq.broker.resource.container.DeadLetterWait;
 import io.sluicemq.broker.settings.options.QueueOptions;
 import java.util.LinkedHashSet;
 import java.util.Map;
@@ -287,7 +287,9 @@ public final class DequeueHandler {
 
     /** Returns whether so many dead letters are blocked that consumers must not cause more. */
     public boolean isDeadLetterBacklogFull() {
-        int blocked = hasDeadLettered || queue.options().deadLetters() ? queue.deadLetters().blockedDeadLetters() + deadLetterBacklog.size() : 0;
+        int blocked = hasDeadLettered || queue.options().deadLetters()
+                ? queue.deadLetters().blockedDeadLetters() + deadLetterBacklog.size()
+                : 0;
         // A target may be missing for long, so at-least-once dead letters may fill the queue's share of memory.
         return blocked >= MAX_BLOCKED_DEAD_LETTERS
                 && (!queue.options().deadLettersAtLeastOnce()

@@ -1,6 +1,5 @@
 package io.sluicemq.broker.queue.pending;
 
-import io.sluicemq.broker.resource.container.QueueAlarmState;
 import io.sluicemq.api.admin.BrokerEvent;
 import io.sluicemq.api.message.ConnectionIdentity;
 import io.sluicemq.api.message.DeadLetterEvent;
@@ -34,6 +33,7 @@ import io.sluicemq.broker.queue.index.UnackedMessages;
 import io.sluicemq.broker.queue.search.SearchIndex;
 import io.sluicemq.broker.resource.capacity.CapacityAccount;
 import io.sluicemq.broker.resource.capacity.TopicRing;
+import io.sluicemq.broker.resource.container.QueueAlarmState;
 import io.sluicemq.broker.resource.memory.LoopMemoryTracker;
 import io.sluicemq.broker.settings.options.QueueOptions;
 import java.lang.ref.WeakReference;

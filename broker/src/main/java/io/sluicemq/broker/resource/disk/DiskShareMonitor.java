@@ -108,7 +108,8 @@ public final class DiskShareMonitor {
     }
 
     private DiskShares divide(DiskShares.Sample sample) {
-        return new DiskShares(journal.space().capacityBytes(), journal.space().writableBytes(), journal.space().usage(), sample);
+        return new DiskShares(journal.space().capacityBytes(), journal.space().writableBytes(), journal.space().usage(),
+                sample);
     }
 
     /** One sample, which visits each loop in turn to measure, and then again to apply the result. */

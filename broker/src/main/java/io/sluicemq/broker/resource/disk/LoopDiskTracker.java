@@ -9,7 +9,6 @@ import io.sluicemq.broker.resource.container.PublisherCharges;
 import io.sluicemq.broker.resource.container.QueueDiskState;
 import io.sluicemq.store.JournalSpace;
 import java.util.Collection;
-import java.util.HashMap;
 import java.util.HashSet;
 import java.util.LinkedHashSet;
 import java.util.Map;

@@ -8,7 +8,6 @@ import io.sluicemq.base.resource.Holder;
 import io.sluicemq.broker.resource.container.MessageContainer;
 import java.util.Collection;
 import java.util.HashMap;
-import java.util.IdentityHashMap;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;

@@ -87,7 +87,8 @@ public final class EngineInspector {
 
     /** Whether dead-lettering from the queue waits for a share, or for address or journal capacity. */
     public boolean deadLettersBlocked(Queue queue) {
-        return queue.alarm().deadLetterWait() != null || host() != null && host().queueHost(queue.loop().index()).deadLettersFor(queue).hasBlockedDeadLetters();
+        return queue.alarm().deadLetterWait() != null || host() != null
+                && host().queueHost(queue.loop().index()).deadLettersFor(queue).hasBlockedDeadLetters();
     }
 
     /**
@@ -157,7 +158,8 @@ public final class EngineInspector {
                 }
                 mustBeBehind |= !taken.add(target);
             }
-            boolean awaitsAlarm = request.mayRetry() && (admission.isInternal() ? request.targets().length == 0 : mayAwaitAlarm(request));
+            boolean awaitsAlarm = request.mayRetry()
+                    && (admission.isInternal() ? request.targets().length == 0 : mayAwaitAlarm(request));
             all.add(new BlockedRequestView(
                     request, admission.client().toString(), admission.describe(request, request.scope()),
                     admission.isInternal(), queues, accounts, request.publishes(), request.sizeBytes(),

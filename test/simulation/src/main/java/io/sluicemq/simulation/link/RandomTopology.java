@@ -2,7 +2,6 @@ package io.sluicemq.simulation.link;
 
 import static io.sluicemq.simulation.SimulationProfile.oneOf;
 
-import java.util.function.Predicate;
 import io.sluicemq.base.WildcardPattern;
 import io.sluicemq.broker.routing.Divert;
 import io.sluicemq.simulation.SimulatedMessageFormat;
@@ -12,6 +11,7 @@ import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import java.util.function.Predicate;
 import java.util.random.RandomGenerator;
 import java.util.stream.IntStream;
 
@@ -137,7 +137,8 @@ record RandomTopology(Shape shape, List<Node> queues, List<Integer> entries, Lis
         if (!path.add(index)) {
             return 0;
         }
-        long copies = (counted.test(queue) ? 1 : 0) + queue.targets.stream().mapToLong(next -> countFrom(next, counted, path)).sum();
+        long copies = (counted.test(queue) ? 1 : 0)
+                + queue.targets.stream().mapToLong(next -> countFrom(next, counted, path)).sum();
         path.remove(index);
         return copies;
     }

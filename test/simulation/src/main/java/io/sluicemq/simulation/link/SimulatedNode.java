@@ -84,7 +84,8 @@ final class SimulatedNode {
         }
         journal = store.journal();
         Supplier<String> nextName = () -> "name-" + names++;
-        List<MessageFormat> formats = List.of(SimulatedMessageFormat.FORMAT, Amqp091MessageFormat.INSTANCE, Amqp10MessageFormat.INSTANCE);
+        List<MessageFormat> formats =
+                List.of(SimulatedMessageFormat.FORMAT, Amqp091MessageFormat.INSTANCE, Amqp10MessageFormat.INSTANCE);
         BrokerConfig config = new BrokerConfig(simulation.virtualHosts(), 4 * profile.memoryBytes(), nextName);
         engine = new BrokerEngine(
                 config.withFormats(formats).withFilters(RemainderSelector::new).withAddressSettings(limits), loops,

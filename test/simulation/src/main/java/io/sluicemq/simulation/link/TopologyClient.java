@@ -1,11 +1,11 @@
 package io.sluicemq.simulation.link;
 
-import io.sluicemq.api.producer.Permit;
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.Callback;
 import io.sluicemq.api.Completion;
 import io.sluicemq.api.consumer.Delivery;
 import io.sluicemq.api.message.Message;
+import io.sluicemq.api.producer.Permit;
 import io.sluicemq.api.producer.Producer;
 import io.sluicemq.api.topology.TopologyOperations.BindingSpec;
 import io.sluicemq.api.topology.TopologyOperations.ExchangeSpec;
@@ -18,7 +18,6 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.function.Consumer;
-import java.util.function.LongConsumer;
 
 /** A client of the {@link TopologySimulation}. Its methods only submit their requests to its loop. */
 final class TopologyClient extends SimulatedSession {
@@ -95,7 +94,8 @@ final class TopologyClient extends SimulatedSession {
     }
 
     void bind(String exchange, String queue) {
-        this.<Void>request(done -> session.topology().bind(new BindingSpec(exchange, queue, false, "", Map.of()), done));
+        this.<Void>request(
+                done -> session.topology().bind(new BindingSpec(exchange, queue, false, "", Map.of()), done));
     }
 
     void purge(String queue, Consumer<Long> purged) {

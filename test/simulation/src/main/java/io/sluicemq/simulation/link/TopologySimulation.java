@@ -3,9 +3,9 @@ package io.sluicemq.simulation.link;
 import static io.sluicemq.simulation.InvariantViolationError.unless;
 import static io.sluicemq.simulation.SimulationProfile.oneOf;
 
-import io.sluicemq.api.link.LinkConfig;
 import io.sluicemq.api.admin.Counter;
 import io.sluicemq.api.consumer.Delivery.Outcome;
+import io.sluicemq.api.link.LinkConfig;
 import io.sluicemq.api.link.LinkPolicy;
 import io.sluicemq.base.resource.Holder;
 import io.sluicemq.base.resource.SharingRule;
@@ -22,7 +22,6 @@ import io.sluicemq.store.JournalState;
 import java.io.PrintWriter;
 import java.io.StringWriter;
 import java.util.ArrayList;
-import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
@@ -163,8 +162,9 @@ public final class TopologySimulation extends SimulatedBrokers {
 
     private void start() {
         for (int i = 0; i < links.brokers(); i++) {
-            JournalOptions journal = JournalOptions.defaults().withSegmentBytes(64 << 10).withDiskFreeLimitBytes(FREE_LIMIT_BYTES)
-                    .withBuffers(oneOf(random, 3, 8), 16 << 10).withCompaction(0.5, 1 << 30);
+            JournalOptions journal =
+                    JournalOptions.defaults().withSegmentBytes(64 << 10).withDiskFreeLimitBytes(FREE_LIMIT_BYTES)
+                            .withBuffers(oneOf(random, 3, 8), 16 << 10).withCompaction(0.5, 1 << 30);
             nodes.add(new SimulatedNode(this, i, new SimulationProfile(
                     loops, 0, journal, CAPACITY_BYTES / 4, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0)));
         }
@@ -211,7 +211,8 @@ public final class TopologySimulation extends SimulatedBrokers {
     private void checkCeiling(String resource, long usedBytes, long capacityBytes) {
         long ceiling = ceilingOfUser(capacityBytes);
         unless(capacityBytes == 0 || usedBytes <= ceiling + capacityBytes / SLACK_DIVISOR,
-                "the user holds %d of %d bytes of %s, and its ceiling is %d", usedBytes, capacityBytes, resource, ceiling);
+                "the user holds %d of %d bytes of %s, and its ceiling is %d", usedBytes, capacityBytes, resource,
+                ceiling);
         if (usedBytes > capacityBytes / 4 * 3) {
             observed.add(resource + " above 75%");
         }
@@ -223,7 +224,9 @@ public final class TopologySimulation extends SimulatedBrokers {
         long used = capacity / 2;
         for (long step = capacity / 4; step > capacity / 1000; step /= 2) {
             long now = used;
-            used += SharingRule.headroom(empty, capacity - now, each -> each.equals(empty) ? 0 : now) > 0 ? step : -step;
+            used += SharingRule.headroom(empty, capacity - now, each -> each.equals(empty) ? 0 : now) > 0
+                    ? step
+                    : -step;
         }
         return used;
     }
@@ -240,7 +243,8 @@ public final class TopologySimulation extends SimulatedBrokers {
             }
             if (topology.shape() == Shape.MIXED) {
                 pick(sites).user.take(pick(topology.queues()).name(),
-                        pick(List.of(Outcome.REJECTED, Outcome.REJECTED, Outcome.REQUEUED, Outcome.ACCEPTED)), () -> {});
+                        pick(List.of(Outcome.REJECTED, Outcome.REJECTED, Outcome.REQUEUED, Outcome.ACCEPTED)),
+                        () -> {});
             }
             if (i == crashAt) {
                 nodes.getFirst().crash();
@@ -293,7 +297,8 @@ public final class TopologySimulation extends SimulatedBrokers {
             unless(elapsedNanos() - progressNanos < MAX_STALL_NANOS, "the dead letters are deadlocked");
         }
         // A crash may have kept messages whose confirms it has lost.
-        unless(received >= copies * confirmed && received <= copies * (observed.contains("crash") ? published : confirmed),
+        unless(received >= copies * confirmed
+                && received <= copies * (observed.contains("crash") ? published : confirmed),
                 "%d copies of %d messages have arrived instead of %d of each", received, confirmed, copies);
         events.merge("copy", received, Long::sum);
     }
@@ -303,7 +308,8 @@ public final class TopologySimulation extends SimulatedBrokers {
             expectSuccess(site.node.links.apply(List.of(), List.of()));
             site.declared = false;
         }
-        await("the bystander receives no confirm", () -> sites.stream().allMatch(site -> site.bystander.unconfirmed() == 0));
+        await("the bystander receives no confirm",
+                () -> sites.stream().allMatch(site -> site.bystander.unconfirmed() == 0));
         for (Site site : sites) {
             site.bystander.delete(OTHER);
             topology.queues().forEach(queue -> site.user.delete(queue.name()));
