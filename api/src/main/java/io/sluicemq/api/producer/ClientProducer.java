@@ -2,13 +2,12 @@ package io.sluicemq.api.producer;
 
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.message.Message;
-import io.sluicemq.api.session.WaitReason;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A producer on a connection with a {@link Permit}. The protocol describes what its client can do, the broker decides
+ * A producer on a connection with a {@code Permit}. The protocol describes what its client can do, the broker decides
  * when the client stops, and the protocol sends the frames for that in {@link #onFlowChanged}.
  */
 @LoopOwned
@@ -26,6 +25,14 @@ public abstract class ClientProducer extends Producer {
         WINDOW,
         /** The client sends only the messages for which it has credit, which bounds what it can park. */
         CREDIT
+    }
+
+    /** Why the broker has stopped a producer. */
+    public enum StopReason {
+        /** Its consumers lag. It may use the credit that it has. */
+        THROTTLED,
+        /** Its publishes are parked. It loses the credit that the protocol can revoke. */
+        PARKED
     }
 
     /** The broker's side of a producer, to which the protocol reports. */
@@ -53,7 +60,7 @@ public abstract class ClientProducer extends Producer {
 
     private final FlowSupport support;
     private final Control control;
-    private @Nullable WaitReason stopReason;
+    private @Nullable StopReason stopReason;
 
     @SuppressWarnings("this-escape") // the broker only stores the reference
     protected ClientProducer(Loop loop, InputReport connection, FlowSupport support) {
@@ -108,12 +115,12 @@ public abstract class ClientProducer extends Producer {
     // ---- what the broker has decided
 
     /** Returns why the client must not send, or null if it may. */
-    public final @Nullable WaitReason stopReason() {
+    public final @Nullable StopReason stopReason() {
         return stopReason;
     }
 
     /** Called by the broker, with null to resume the client. */
-    public final void stopReason(@Nullable WaitReason reason) {
+    public final void stopReason(@Nullable StopReason reason) {
         boolean wasActive = isFlowActive();
         stopReason = reason;
         if (wasActive != isFlowActive()) {

@@ -4,7 +4,7 @@ import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
 import org.jspecify.annotations.Nullable;
 
-/** The events of a connection's input from which the broker computes its {@link Permit}. Each may change the permit. */
+/** The events of a connection's input from which the broker computes its {@code Permit}. Each may change the permit. */
 @LoopOwned
 public interface InputReport {
 

@@ -47,7 +47,7 @@ public interface ProducerOperations {
     @Nullable
     PublishRefusal checkExchange(String exchange);
 
-    /** Returns the receiver of the events from which the broker computes the connection's {@link Permit}. */
+    /** Returns the receiver of the events from which the broker computes the connection's {@code Permit}. */
     InputReport inputReport();
 
     /**

@@ -1,7 +1,5 @@
 package io.sluicemq.api.session;
 
-import io.sluicemq.api.producer.Permit;
-
 /** Receives broker-initiated events for one session, on the session's event loop. */
 public interface SessionListener {
 

@@ -13,10 +13,10 @@ import org.junit.jupiter.api.Test;
 /** The core decides what a connection may send. A protocol reports events, and applies the permit. */
 @Tag("full")
 class PermitRulesTest {
-    private static final String PRODUCER = "io.sluicemq.api.producer.";
+    private static final String API = "io.sluicemq.api.";
 
     private static List<String> methodsOf(String type, Predicate<JavaMethod> filter) {
-        return ProductionCode.CLASSES.get(PRODUCER + type).getMethods().stream().filter(filter)
+        return ProductionCode.CLASSES.get(API + type).getMethods().stream().filter(filter)
                 .map(JavaMethod::getName).toList();
     }
 
@@ -33,21 +33,21 @@ class PermitRulesTest {
     /** A new condition belongs in {@code ConnectionPermit}, not in a further method with a result. */
     @Test
     void shouldAnswerNoQuestionAboutTheStateOfFlowControl() {
-        assertThat(resultsOf("ProducerOperations")).containsOnly(
+        assertThat(resultsOf("producer.ProducerOperations")).containsOnly(
                 "publish", "maxMessageBytes", "checkPublishAccess", "checkExchange", "inputReport", "openCredit");
-        assertThat(resultsOf("InputReport")).containsOnly("register", "onUploadBlocked");
-        assertThat(resultsOf("ClientProducer$Control")).isEmpty();
-        assertThat(methodsOf("Permit", _ -> true))
+        assertThat(resultsOf("producer.InputReport")).containsOnly("register", "onUploadBlocked");
+        assertThat(resultsOf("producer.ClientProducer$Control")).isEmpty();
+        assertThat(methodsOf("session.Permit", _ -> true))
                 .containsOnly("readBytes", "initialCredit", "blockedNotice", "alarm", "waits");
     }
 
     @Test
     void shouldLetOnlyTheCoreStopAProducer() {
         assertThat(ProductionCode.accessesTo("stopReason").stream()
-                .filter(access -> access.getTarget().getFullName().endsWith("WaitReason)"))
+                .filter(access -> access.getTarget().getFullName().endsWith("StopReason)"))
                 .map(access -> access.getOriginOwner().getSimpleName())).containsOnly("ProducerPermit");
         assertThat(usersOutsideTheCore(ProductionCode.accessesTo("chargedBytes").stream()
-                .filter(access -> access.getTargetOwner().isAssignableTo(PRODUCER + "Producer")))).isEmpty();
+                .filter(access -> access.getTargetOwner().isAssignableTo(API + "producer.Producer")))).isEmpty();
     }
 
     /** A read pause needs a reason, so a protocol that cannot name these cannot pause for them. */
@@ -57,6 +57,6 @@ class PermitRulesTest {
                 Stream.of("FULL_ADDRESS", "RATE_LIMIT", "ALARM", "THROTTLED", "CONGESTION", "INPUT_MEMORY")
                         .flatMap(reason -> ProductionCode.accessesTo(reason).stream())
                         .filter(access -> access.getTargetOwner().getSimpleName().equals("WaitReason"))))
-                .isSubsetOf("ConnectionReport", "ProducerWindow");
+                .isSubsetOf("ConnectionReport");
     }
 }

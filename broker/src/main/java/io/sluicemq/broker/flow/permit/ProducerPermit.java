@@ -3,6 +3,7 @@ package io.sluicemq.broker.flow.permit;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.producer.ClientProducer;
 import io.sluicemq.api.producer.ClientProducer.FlowSupport;
+import io.sluicemq.api.producer.ClientProducer.StopReason;
 import io.sluicemq.api.producer.PublishResult;
 import io.sluicemq.api.session.WaitReason;
 import io.sluicemq.base.Loop;
@@ -171,8 +172,7 @@ final class ProducerPermit implements ClientProducer.Control {
             }
             unconfirmedFlowChanges++;
         }
-        WaitReason cause = throttled ? WaitReason.THROTTLED : hasCredit() ? WaitReason.ALARM : WaitReason.FULL_ADDRESS;
-        client.stopReason(stop ? cause : null);
+        client.stopReason(!stop ? null : throttled ? StopReason.THROTTLED : StopReason.PARKED);
     }
 
     /** Lets the client send one message before its call times out. */

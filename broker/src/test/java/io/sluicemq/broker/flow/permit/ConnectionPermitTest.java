@@ -7,8 +7,9 @@ import io.sluicemq.api.message.Message;
 import io.sluicemq.api.producer.BlockedReason;
 import io.sluicemq.api.producer.ClientProducer;
 import io.sluicemq.api.producer.ClientProducer.FlowSupport;
-import io.sluicemq.api.producer.Permit;
+import io.sluicemq.api.producer.ClientProducer.StopReason;
 import io.sluicemq.api.producer.UncooperativeProducerAction;
+import io.sluicemq.api.session.Permit;
 import io.sluicemq.api.session.SessionListener;
 import io.sluicemq.api.session.Wait;
 import io.sluicemq.api.session.WaitReason;
@@ -330,7 +331,7 @@ class ConnectionPermitTest {
         assertThat(client.flows).isEmpty();
 
         client.park(1);
-        assertThat(client.stopReason()).isEqualTo(WaitReason.FULL_ADDRESS);
+        assertThat(client.stopReason()).isEqualTo(StopReason.PARKED);
         if (stopBytes > 1) {
             client.unpark(stopBytes - 1);
         }
@@ -452,7 +453,7 @@ class ConnectionPermitTest {
         assertThat(link.stopReason()).isNull();
 
         link.park(1);
-        assertThat(link.stopReason()).isEqualTo(WaitReason.ALARM);
+        assertThat(link.stopReason()).isEqualTo(StopReason.PARKED);
         assertThat(connection.pauses).isEmpty();
 
         permit.onAlarmChanged(null);

@@ -2,9 +2,9 @@ package io.sluicemq.protocol.common.connection;
 
 import io.sluicemq.api.auth.UserPrincipal;
 import io.sluicemq.api.producer.BlockedReason;
-import io.sluicemq.api.producer.Permit;
 import io.sluicemq.api.producer.Producer;
 import io.sluicemq.api.session.ConnectionDetails;
+import io.sluicemq.api.session.Permit;
 import io.sluicemq.api.session.Wait;
 import io.sluicemq.api.session.WaitReason;
 import io.sluicemq.api.transport.ConnectionHandover;

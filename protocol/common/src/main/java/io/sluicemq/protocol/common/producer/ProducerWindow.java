@@ -1,8 +1,8 @@
 package io.sluicemq.protocol.common.producer;
 
 import io.sluicemq.api.producer.ClientProducer;
+import io.sluicemq.api.producer.ClientProducer.StopReason;
 import io.sluicemq.api.producer.ProducerCredits;
-import io.sluicemq.api.session.WaitReason;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.protocol.common.connection.ProtocolConnection;
 import org.jspecify.annotations.Nullable;
@@ -75,7 +75,7 @@ public abstract class ProducerWindow {
     }
 
     private boolean isBlockedByAlarm() {
-        return producer().stopReason() == WaitReason.ALARM
+        return producer().stopReason() == StopReason.PARKED
                 || (credits != null && connection.inbound().hasAlarm() && credits.isBlockedByAlarm());
     }
 
@@ -86,7 +86,7 @@ public abstract class ProducerWindow {
 
     /** Tops up the credit if possible. Call after each publish, and when parked publishes or the permit change. */
     public final void replenish() {
-        if (!canGrant() || producer().stopReason() == WaitReason.THROTTLED) {
+        if (!canGrant() || producer().stopReason() == StopReason.THROTTLED) {
             return;
         }
         if (isBlockedByAlarm()) {

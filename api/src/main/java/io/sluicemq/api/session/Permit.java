@@ -1,6 +1,6 @@
-package io.sluicemq.api.producer;
+package io.sluicemq.api.session;
 
-import io.sluicemq.api.session.Wait;
+import io.sluicemq.api.producer.ClientProducer;
 import io.sluicemq.base.LoopOwned;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
