@@ -73,8 +73,10 @@ public final class SharingRule {
         return child;
     }
 
-    /** The reserve is rounded up, so the last unit goes to a holder that has none. */
+    /** The reserve is rounded up, so the last unit goes to a holder that has none. The divisor is a power of two. */
     private static long withoutReserve(long available, int divisor) {
-        return available <= 0 ? 0 : Math.max(1, available - Math.ceilDiv(available, divisor));
+        return available <= 0
+                ? 0
+                : Math.max(1, available - 1 - ((available - 1) >> Integer.numberOfTrailingZeros(divisor)));
     }
 }

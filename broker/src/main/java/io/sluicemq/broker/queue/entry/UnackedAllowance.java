@@ -100,7 +100,7 @@ public final class UnackedAllowance {
     private boolean ensureCapacity() {
         while (usedBytes >= MIN_BYTES + reservedBytes) {
             long block = blockBytes();
-            if (block > share.headroom()) {
+            if (block > MIN_BYTES && block > share.headroom()) {
                 block = MIN_BYTES;
             }
             if (!share.acquireOrWait(block, retryLater)) {
