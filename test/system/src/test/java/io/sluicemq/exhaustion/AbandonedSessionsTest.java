@@ -58,10 +58,11 @@ class AbandonedSessionsTest {
 
         broker.process().restart();
         assertThat(abandon(BYSTANDER, "kept")).isTrue();
-        assertThat(abandon(GREEDY, "late")).isFalse();
+        assertThat(abandon(GREEDY, "device" + (sessions + 1))).isFalse();
         broker.assertIsolated(Resource.TOPOLOGY_MEMORY, "user 'greedy'");
         assertThat(run(new WhyBlockedCommand(), "greedy"))
-                .containsPattern("Topology memory: .*\\R  user 'greedy' in virtual host '/' holds .* is at its limit");
+                .containsPattern(
+                        "Topology memory: .*\\R  .*user 'greedy' in virtual host '/' holds .* is at its limit");
 
         try (RawMqttClient connected = dial()) {
             assertThat(connect(connected, GREEDY, "device0")).isTrue();

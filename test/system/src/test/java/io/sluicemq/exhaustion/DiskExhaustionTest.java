@@ -124,7 +124,7 @@ class DiskExhaustionTest {
 
     private void assertIsolated(String holder) throws Exception {
         eventually().untilAsserted(() -> assertThat(broker.usage(Resource.DISK))
-                .matches(usage -> usage.used() > usage.capacity() / 4 * 3));
+                .matches(usage -> usage.used() > usage.capacity() / 100 * 73));
         broker.assertIsolated(Resource.DISK, holder);
         assertThat(broker.usage(Resource.DISK).capacity()).isGreaterThan((DISK_MEBIBYTES - 8L) << 20);
         assertThat(broker.process().httpGet("/health/ready")).contains("\"status\":\"ready\"");

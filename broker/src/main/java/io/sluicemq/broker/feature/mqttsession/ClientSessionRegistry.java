@@ -22,6 +22,7 @@ import io.sluicemq.base.LoopOwned;
 import io.sluicemq.base.SnapshotRef;
 import io.sluicemq.base.TopicFilterMap;
 import io.sluicemq.base.resource.ApplicationName;
+import io.sluicemq.base.resource.Holder;
 import io.sluicemq.base.resource.Resource;
 import io.sluicemq.base.resource.Share;
 import io.sluicemq.broker.eventloop.BatchedLoopQuery;
@@ -453,10 +454,18 @@ public final class ClientSessionRegistry implements HostExtension {
         }
     }
 
+    /** Only the record of a session's queue names its application. */
+    private String recoveredApplication(String clientId) {
+        return host.table().queue(SessionQueues.ofClient(clientId)) instanceof QueueProxy queue
+                && queue.queue().holder().nameOf(Holder.Kind.APPLICATION) instanceof String name
+                        ? name
+                        : ApplicationName.of(clientId, "");
+    }
+
     @Override
     public void restore(JournalReplayer state, List<QueueProxy> queues) {
         for (SessionReplayer.RecoveredSession each : state.extension(SessionReplayer.class).sessions(host.name())) {
-            ClientSession session = add(each.state(), true, ApplicationName.of(each.state().clientId(), ""));
+            ClientSession session = add(each.state(), true, recoveredApplication(each.state().clientId()));
             each.values().forEach(session::set);
             sharedQueuesOf(session).forEach(this::join);
         }
