@@ -139,7 +139,7 @@ public final class ServerSession implements BrokerSession, QueueOwner, UnsentMes
 
     /** Returns this connection's share of a part of the heap. */
     Share share(Resource resource) {
-        return context.memory().budget().of(resource).share(holder());
+        return producers.flow().share(resource);
     }
 
     @Override
@@ -193,7 +193,7 @@ public final class ServerSession implements BrokerSession, QueueOwner, UnsentMes
 
     @Override
     public boolean isProducerBlocked() {
-        return producers.isBlocked() || producers.flow().awaitsConsumers();
+        return producers.flow().alarm().isBlocked() || producers.flow().awaitsConsumers();
     }
 
     @Override
@@ -265,7 +265,7 @@ public final class ServerSession implements BrokerSession, QueueOwner, UnsentMes
 
     @Override
     public BodyStore bodies() {
-        return context.storage().bodies().forConnection(producers.input(), producers.flow().disk());
+        return context.storage().bodies().forConnection(producers.flow().input(), producers.flow().disk());
     }
 
     @Override

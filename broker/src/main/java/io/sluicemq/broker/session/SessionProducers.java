@@ -9,7 +9,6 @@ import io.sluicemq.api.message.AddressScope;
 import io.sluicemq.api.message.ArrivalAddresses;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.message.MessageProperties;
-import io.sluicemq.api.producer.BlockedReason;
 import io.sluicemq.api.producer.PendingPublishResult;
 import io.sluicemq.api.producer.Producer;
 import io.sluicemq.api.producer.ProducerCredits;
@@ -24,8 +23,6 @@ import io.sluicemq.api.topology.TemporaryNames;
 import io.sluicemq.api.topology.TopologyOperations;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
-import io.sluicemq.base.resource.Resource;
-import io.sluicemq.base.resource.Share;
 import io.sluicemq.broker.eventloop.LoopStorage;
 import io.sluicemq.broker.eventloop.PublishObserver;
 import io.sluicemq.broker.eventloop.QueueProxy;
@@ -39,7 +36,6 @@ import io.sluicemq.broker.flow.permit.ConnectionPermit;
 import io.sluicemq.broker.flow.publish.SessionFlow;
 import io.sluicemq.broker.host.VirtualHost;
 import io.sluicemq.broker.observe.metrics.LoopMetrics;
-import io.sluicemq.broker.resource.memory.InputBudget;
 import io.sluicemq.broker.routing.Exchange;
 import io.sluicemq.broker.routing.matching.SlicedEvaluation;
 import io.sluicemq.broker.transaction.LocalTransaction;
@@ -93,6 +89,7 @@ public final class SessionProducers
                         flow.disk(), flow.alarm()::refreshLater);
     }
 
+    @Override
     public SessionFlow flow() {
         return flow;
     }
@@ -105,11 +102,6 @@ public final class SessionProducers
     @Override
     public VirtualHost host() {
         return host;
-    }
-
-    @Override
-    public Share share(Resource resource) {
-        return session.share(resource);
     }
 
     @Override
@@ -144,11 +136,6 @@ public final class SessionProducers
     @Override
     public ConnectionPermit inputReport() {
         return flow.permit();
-    }
-
-    @Override
-    public @Nullable BlockedReason blockCommit(RoutingResult route, boolean persistent) {
-        return flow.alarm().block(route, persistent);
     }
 
     @Override
@@ -504,31 +491,6 @@ public final class SessionProducers
     @Override
     public void addBufferedBytes(long deltaBytes) {
         flow.addBufferedBytes(deltaBytes);
-    }
-
-    @Override
-    public InputBudget.Account input() {
-        return flow.input();
-    }
-
-    @Override
-    public long transactionTimeoutMillis() {
-        return host.config().transactionTimeoutMillis();
-    }
-
-    @Override
-    public boolean isBlocked() {
-        return flow.alarm().isBlocked();
-    }
-
-    @Override
-    public void onCommitAwaitsJournal(RoutingResult route) {
-        flow.alarm().onPublish(route, false);
-    }
-
-    @Override
-    public long maxTransactionBytes() {
-        return host.config().maxTransactionBytes();
     }
 
     /** Publishes an authorized message; {@code multicast} is the account of its topic or exchange, or null. */

@@ -181,7 +181,7 @@ final class CommitRequest extends NetAdmissionRequest implements PublishDeferrer
     protected @Nullable BlockedReason blockingAlarm() {
         BlockedReason alarm = passedAlarms || !memory.alarms().isActive() || replacesWhatItConsumes()
                 ? null
-                : transaction.session().blockCommit(
+                : transaction.session().flow().alarm().block(
                         RoutingResult.of(targets()), all.stream().anyMatch(PendingPublish::isJournaled));
         if (alarm == null) {
             passedAlarms = true;

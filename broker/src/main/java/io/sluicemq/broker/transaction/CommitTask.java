@@ -139,7 +139,7 @@ final class CommitTask implements Runnable {
         request.buffer().onAbort(this::abort);
         request.transaction().notifyBlocked(storage.loop());
         // Records the route for the alarms, whose timeout aborts a commit that waits for its own journal space.
-        session.onCommitAwaitsJournal(RoutingResult.of(request.targets()));
+        session.flow().alarm().onPublish(RoutingResult.of(request.targets()), false);
     }
 
     private void abort(BrokerError error) {

@@ -4,15 +4,12 @@ import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.Callback;
 import io.sluicemq.api.consumer.Delivery;
 import io.sluicemq.api.message.Message;
-import io.sluicemq.api.producer.BlockedReason;
 import io.sluicemq.api.producer.PendingPublishResult;
 import io.sluicemq.api.producer.Producer;
 import io.sluicemq.api.producer.PublishResult;
 import io.sluicemq.api.session.BrokerSession.Transaction;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
-import io.sluicemq.base.resource.Resource;
-import io.sluicemq.base.resource.Share;
 import io.sluicemq.broker.eventloop.LoopContext;
 import io.sluicemq.broker.eventloop.QueueProxy;
 import io.sluicemq.broker.eventloop.RoutingResult;
@@ -20,8 +17,8 @@ import io.sluicemq.broker.flow.AdmissionController;
 import io.sluicemq.broker.flow.MulticastAccounts;
 import io.sluicemq.broker.flow.RoutingView;
 import io.sluicemq.broker.flow.credit.CreditReservation;
+import io.sluicemq.broker.flow.publish.SessionFlow;
 import io.sluicemq.broker.queue.entry.UncommittedDeliveries;
-import io.sluicemq.broker.resource.memory.InputBudget;
 import io.sluicemq.broker.settings.AddressFullPolicy;
 import java.util.ArrayList;
 import java.util.List;
@@ -53,25 +50,7 @@ public final class LocalTransaction implements Transaction {
 
         SessionTransactions transactions();
 
-        InputBudget.Account input();
-
-        Share share(Resource resource);
-
-        /** Applies the resource alarms to a commit that waits for the journal. */
-        void onCommitAwaitsJournal(RoutingResult route);
-
-        /** Returns the resource alarm for which a commit to these queues must wait, or null. */
-        default @Nullable BlockedReason blockCommit(RoutingResult route, boolean persistent) {
-            return null;
-        }
-
-        long maxTransactionBytes();
-
-        /** Returns 0 if transactions never time out. */
-        long transactionTimeoutMillis();
-
-        /** Whether the broker prevents the client from continuing its transactions. */
-        boolean isBlocked();
+        SessionFlow flow();
 
         boolean isAdmin();
 
@@ -109,7 +88,7 @@ public final class LocalTransaction implements Transaction {
         this.acknowledged = new UncommittedDeliveries(here.loop());
         this.uncommitted = new TransactionBuffer(session, here.tasks(), here.storage(), here.memory(), here.metrics());
         this.idleTimer = new TransactionIdleTimer(session, here.loop(), () -> {
-            long millis = session.transactionTimeoutMillis();
+            long millis = session.host().config().transactionTimeoutMillis();
             uncommitted.abort("idle milliseconds in a transaction", "limits.transaction-timeout", millis);
             onTimeout.accept("transaction timed out after " + millis + " ms of inactivity and was rolled back");
         });
@@ -211,7 +190,7 @@ public final class LocalTransaction implements Transaction {
             message.makeDurable();
         }
         session.reportRoute(message, route);
-        var _ = session.blockCommit(route, message.durable()); // notifies the session of an alarm, as routing does
+        var _ = session.flow().alarm().block(route, message.durable()); // notifies the session of an alarm, as routing does
         MulticastAccounts reached = MulticastAccounts.of(session.host(), message);
         uncommitted.add(new PendingPublish(
                 message, route, reached == null ? null : MulticastAccounts.of(reached.accountOf(queue.queue()))));

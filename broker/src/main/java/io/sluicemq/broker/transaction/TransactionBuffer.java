@@ -204,7 +204,7 @@ final class TransactionBuffer {
     /** Only the commit frees what cannot be paged out, so waiting for that memory would deadlock. */
     private void updateInput() {
         long bytes = canPage() ? pageableBytes : 0;
-        session.input().adjust(bytes - inputBytes);
+        session.flow().input().adjust(bytes - inputBytes);
         inputBytes = bytes;
     }
 
@@ -276,8 +276,9 @@ final class TransactionBuffer {
     }
 
     private void enforceLimits() {
-        if (sizeBytes > session.maxTransactionBytes()) {
-            fail("bytes in a transaction", "limits.max-transaction-size", session.maxTransactionBytes());
+        if (sizeBytes > session.host().config().maxTransactionBytes()) {
+            fail("bytes in a transaction", "limits.max-transaction-size",
+                    session.host().config().maxTransactionBytes());
             return;
         }
         if (queueEntries > MAX_QUEUE_ENTRIES) {
@@ -448,7 +449,7 @@ final class TransactionBuffer {
     }
 
     private Share share() {
-        return session.share(Resource.TRANSACTION_MEMORY);
+        return session.flow().share(Resource.TRANSACTION_MEMORY);
     }
 
     private void setChargedToShare(long bytes) {

@@ -22,7 +22,9 @@ final class TransactionIdleTimer {
         this.loop = loop;
         this.timer = new OneShotTimer(loop);
         this.onTimeout = onTimeout;
-        this.timeoutNanos = session.isAdmin() ? 0 : TimeUnit.MILLISECONDS.toNanos(session.transactionTimeoutMillis());
+        this.timeoutNanos = session.isAdmin()
+                ? 0
+                : TimeUnit.MILLISECONDS.toNanos(session.host().config().transactionTimeoutMillis());
     }
 
     void restart() {
@@ -40,7 +42,7 @@ final class TransactionIdleTimer {
         long remainingNanos = timeoutNanos - (loop.nanoTime() - activeNanos);
         if (remainingNanos > 0) {
             timer.start(remainingNanos, this::check);
-        } else if (session.isBlocked()) {
+        } else if (session.flow().alarm().isBlocked()) {
             restart();
         } else {
             onTimeout.run();

@@ -111,7 +111,7 @@ final class HistoryScanner {
     }
 
     private Share share() {
-        return session.producers().share(Resource.SEARCH_INDEX_MEMORY);
+        return session.producers().flow().share(Resource.SEARCH_INDEX_MEMORY);
     }
 
     /** Continues once the streams have the events so far. */

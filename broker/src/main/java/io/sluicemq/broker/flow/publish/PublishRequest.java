@@ -8,8 +8,10 @@ import io.sluicemq.api.message.HistoryId;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.producer.BlockedReason;
 import io.sluicemq.api.producer.Producer;
+import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.broker.eventloop.JournalBackpressure;
+import io.sluicemq.broker.eventloop.QueueProxy;
 import io.sluicemq.broker.eventloop.RoutingResult;
 import io.sluicemq.broker.flow.AdmissionController;
 import io.sluicemq.broker.flow.AdmissionRequest;
@@ -19,9 +21,13 @@ import io.sluicemq.broker.flow.MessageAdmissionRequest;
 import io.sluicemq.broker.flow.MulticastAccounts;
 import io.sluicemq.broker.flow.PublishDeferrer;
 import io.sluicemq.broker.flow.RouteProbe;
+import io.sluicemq.broker.flow.duplicate.DuplicateDetector.FirstPublish;
 import io.sluicemq.broker.journal.MalformedRecordException;
 import io.sluicemq.broker.resource.capacity.CapacityAccount;
+import java.util.LinkedHashMap;
 import java.util.List;
+import java.util.Map;
+import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -66,7 +72,8 @@ final class PublishRequest extends MessageAdmissionRequest implements PublishDef
     private int memoryBytes;
     private int chargedBytes;
     private boolean mayDefer = true;
-    private PublishWriter.@Nullable Promises promises;
+    /** Null until the length limits have been asked. Stores the message in the queues that have not rejected it. */
+    private @Nullable Runnable storePromised;
 
     PublishRequest(PublishHandler handler, Message message, RoutingResult route, @Nullable MulticastAccounts multicast,
             @Nullable Completion completion, @Nullable Producer producer, boolean maySpool) {
@@ -158,7 +165,7 @@ final class PublishRequest extends MessageAdmissionRequest implements PublishDef
     protected @Nullable String pendingWork(Condition condition) {
         return switch (condition) {
             case CONTENT -> isResident() || tryRestore() ? null : JournalBackpressure.HOLDER;
-            case LENGTH_PROMISE -> promises == null && PublishWriter.needsPromises(message(), route(), completion)
+            case LENGTH_PROMISE -> storePromised == null && PublishWriter.needsPromises(message(), route(), completion)
                     ? "the length limit of '" + message().address() + "'"
                     : null;
             default -> null;
@@ -171,9 +178,46 @@ final class PublishRequest extends MessageAdmissionRequest implements PublishDef
             handler.session().reader().read(this, done);
         } else {
             handler.beginWork();
-            promises = handler.writer().new Promises(message(), route(), routed(), completion, producer);
-            promises.request(takeReserved(), done);
+            storePromised = requestPromises(handler.writer(), done);
         }
+    }
+
+    /** Claims the message's ID and asks the queues whose length limits reject overflow. */
+    private Runnable requestPromises(PublishWriter writer, Runnable done) {
+        Loop loop = writer.loop();
+        boolean[] reserved = takeReserved();
+        Completion report = completion == null ? writer.reportTo(producer, route()) : null;
+        FirstPublish claim = writer.claim(message(), route(), reserved, report == null ? completion : report);
+        if (report != null) {
+            report.seal();
+        }
+        if (claim == null) {
+            loop.execute(done);
+            return () -> {}; // a duplicate
+        }
+        message().published(loop.currentTimeMillis());
+        Completion answers = Completion.of(loop, error -> {
+            claim.onPromised(error == null);
+            claim.addPending();
+            claim.finish(loop, error);
+            loop.execute(done);
+        });
+        Map<QueueProxy, Boolean> open = new LinkedHashMap<>();
+        for (int i = 0; i < targets().length; i++) {
+            QueueProxy target = targets()[i];
+            open.put(target, reserved[i]);
+            if (target.queue().options().rejectsOverflow()) {
+                answers.addPending();
+                target.promiseOrReject(message(), reserved[i], () -> open.remove(target), answers);
+            }
+        }
+        answers.seal();
+        return () -> {
+            QueueProxy[] queues = open.keySet().toArray(QueueProxy[]::new);
+            IntStream.range(0, queues.length).forEach(i -> reserved[i] = requireNonNull(open.get(queues[i])));
+            writer.write(message(), RoutingResult.of(queues), routed(), reserved, claim, producer);
+            claim.seal();
+        };
     }
 
     // ---- its charge
@@ -283,14 +327,14 @@ final class PublishRequest extends MessageAdmissionRequest implements PublishDef
     protected void onAdmitted() {
         PublishWriter writer = handler.writer();
         writer.observer().onDropped(historyId, routed(), targets());
-        if (promises == null) {
+        if (storePromised == null) {
             // A topic may have gained subscribers during the read. They have no reserved capacity.
             RoutingResult current = batch == null
                     ? route()
                     : route().plus(handler.session().host().lateSubscribers(message(), routed()));
             writer.store(message(), current, routed(), takeReserved(), completion, producer);
         } else {
-            promises.write();
+            storePromised.run();
             handler.endWork();
         }
         releaseContent();

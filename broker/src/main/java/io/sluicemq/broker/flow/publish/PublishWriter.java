@@ -17,11 +17,6 @@ import io.sluicemq.broker.journal.ExactlyOnceCompletion;
 import io.sluicemq.broker.journal.TransferSource;
 import io.sluicemq.broker.observe.metrics.LoopCounters;
 import io.sluicemq.broker.resource.memory.LoopMemoryTracker;
-import java.util.ArrayList;
-import java.util.Arrays;
-import java.util.HashSet;
-import java.util.List;
-import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -98,7 +93,8 @@ final class PublishWriter {
     }
 
     /** Returns a completion that reports a length limit's rejection to a producer without confirms, or null. */
-    private @Nullable Completion reportTo(@Nullable Producer producer, RoutingResult route) {
+    @Nullable
+    Completion reportTo(@Nullable Producer producer, RoutingResult route) {
         if (producer == null || !producer.reportsQueueOverflow() || !route.rejectsOverflow()) {
             return null;
         }
@@ -109,7 +105,8 @@ final class PublishWriter {
         });
     }
 
-    private @Nullable FirstPublish claim(
+    @Nullable
+    FirstPublish claim(
             Message message, RoutingResult route, boolean @Nullable [] reserved, @Nullable Completion completion) {
         FirstPublish first = duplicates.claim(message, route, reserved, completion);
         if (first == null) {
@@ -120,7 +117,7 @@ final class PublishWriter {
         return first;
     }
 
-    private void write(Message message, RoutingResult route, QueueProxy[] routed, boolean @Nullable [] reserved,
+    void write(Message message, RoutingResult route, QueueProxy[] routed, boolean @Nullable [] reserved,
             @Nullable Completion completion, @Nullable Producer producer) {
         if (!route.mustWaitForJournal(storage.journalBackpressure(), session.admission(), message.durable())) {
             QueueProxy tap = observer.tapFor(message, route.size());
@@ -187,74 +184,6 @@ final class PublishWriter {
             beginStep(completion);
             boolean isReserved = reserved != null && i < reserved.length && reserved[i];
             targets[i].enqueue(storage, message, position, portion, isReserved, completion, producer);
-        }
-    }
-
-    /** The answers of the length limits to a message that {@link #needsPromises}. */
-    final class Promises {
-        private final Message message;
-        private final RoutingResult route;
-        private final QueueProxy[] routed;
-        private final @Nullable Completion completion;
-        private final @Nullable Producer producer;
-        private final Set<QueueProxy> refused = new HashSet<>(0);
-        private boolean[] reserved = {};
-        /** Null for a duplicate. */
-        private @Nullable FirstPublish first;
-
-        Promises(Message message, RoutingResult route, QueueProxy[] routed, @Nullable Completion completion,
-                @Nullable Producer producer) {
-            this.message = message;
-            this.route = route;
-            this.routed = routed;
-            this.completion = completion;
-            this.producer = producer;
-        }
-
-        /** Claims the message's ID and asks its queues. Runs {@code done} in a later task. */
-        void request(boolean[] reservedTargets, Runnable done) {
-            reserved = Arrays.copyOf(reservedTargets, route.size());
-            Completion report = completion == null ? reportTo(producer, route) : null;
-            FirstPublish claim = claim(message, route, reserved, report == null ? completion : report);
-            first = claim;
-            if (report != null) {
-                report.seal();
-            }
-            if (claim == null) {
-                storage.loop().execute(done);
-                return;
-            }
-            message.published(storage.loop().currentTimeMillis());
-            Completion answers = Completion.of(storage.loop(), error -> {
-                claim.onPromised(error == null);
-                claim.addPending();
-                claim.finish(storage.loop(), error);
-                storage.loop().execute(done);
-            });
-            for (int i = 0; i < route.size(); i++) {
-                QueueProxy target = route.targets()[i];
-                if (target.queue().options().rejectsOverflow()) {
-                    answers.addPending();
-                    target.promiseOrReject(message, reserved[i], () -> refused.add(target), answers);
-                }
-            }
-            answers.seal();
-        }
-
-        /** Stores the message in the queues that have not rejected it. */
-        void write() {
-            if (first instanceof FirstPublish claim) {
-                List<QueueProxy> open = new ArrayList<>();
-                for (int i = 0; i < route.size(); i++) {
-                    if (!refused.contains(route.targets()[i])) {
-                        reserved[open.size()] = reserved[i];
-                        open.add(route.targets()[i]);
-                    }
-                }
-                PublishWriter.this.write(
-                        message, RoutingResult.of(open.toArray(QueueProxy[]::new)), routed, reserved, claim, producer);
-                claim.seal();
-            }
         }
     }
 }

@@ -160,7 +160,7 @@ public final class SessionFlow implements ConnectionPermit.Session, InputBudget.
         return owner.transactions();
     }
 
-    Share share(Resource resource) {
+    public Share share(Resource resource) {
         return memory.budget().of(resource).share(holder);
     }
 
