@@ -15,6 +15,7 @@ import java.util.Map;
  * @param identity the client ID; may be empty
  * @param connectedMillis the time it opened its virtual host, in epoch milliseconds
  * @param waits what the connection waits for, each with a description of its holder
+ * @param waitMillis how long each has lasted; a protocol's own pauses and a dispatch rate have no entry
  */
 public record ConnectionView(
         String name,
@@ -27,7 +28,8 @@ public record ConnectionView(
         long connectedMillis,
         int consumers,
         ConnectionDetails details,
-        Map<WaitReason, String> waits) {
+        Map<WaitReason, String> waits,
+        Map<WaitReason, Long> waitMillis) {
 
     /** Returns the name with the client ID and the user. */
     public String label() {

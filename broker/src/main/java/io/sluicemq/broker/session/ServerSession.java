@@ -19,6 +19,7 @@ import io.sluicemq.api.session.ConnectionDetails;
 import io.sluicemq.api.session.ConnectionMemory;
 import io.sluicemq.api.session.OutputHold;
 import io.sluicemq.api.session.SessionListener;
+import io.sluicemq.api.session.Wait;
 import io.sluicemq.api.session.WaitReason;
 import io.sluicemq.api.session.XaSession;
 import io.sluicemq.api.topology.AddressOperations;
@@ -500,17 +501,21 @@ public final class ServerSession implements BrokerSession, QueueOwner, UnsentMes
     public @Nullable ConnectionView view() {
         context.loop().assertCurrent();
         ConnectionDetails details = spec.listener().details();
+        List<Wait> recorded = producers.flow().waits();
+        Map<WaitReason, Long> millis = new EnumMap<>(WaitReason.class);
+        recorded.forEach(
+                wait -> millis.putIfAbsent(wait.reason(), (loop().nanoTime() - wait.sinceNanos()) / 1_000_000));
         return admin
                 ? null
                 : new ConnectionView(
                         spec.name(), host.name(), user(), principal().id(), spec.protocol(), spec.product(), clientId,
-                        connectedMillis, consumers.count(), details, waits(details));
+                        connectedMillis, consumers.count(), details, holders(recorded, details), millis);
     }
 
     /** Returns the first holder for each reason. A protocol reports its own pauses, for most of them without a holder. */
-    private Map<WaitReason, String> waits(ConnectionDetails details) {
+    private Map<WaitReason, String> holders(List<Wait> recorded, ConnectionDetails details) {
         Map<WaitReason, String> waits = new EnumMap<>(WaitReason.class);
-        producers.flow().waits().forEach(wait -> waits.putIfAbsent(wait.reason(), wait.holder()));
+        recorded.forEach(wait -> waits.putIfAbsent(wait.reason(), wait.holder()));
         details.waits().forEach((reason, holder) -> waits.putIfAbsent(
                 reason, holder.isEmpty() ? producers.flow().holderOf(reason) : holder));
         for (ConsumerProxy consumer : consumers.snapshot()) {

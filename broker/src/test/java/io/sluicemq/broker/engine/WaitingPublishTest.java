@@ -106,6 +106,9 @@ class WaitingPublishTest {
 
         assertThat(spooledBytes()).isEqualTo(sizeOf("3"));
         assertThat(why()).isEqualTo(Map.of(WaitReason.FULL_ADDRESS, FULL));
+        broker.advanceMillis(20);
+        assertThat(client.loop.call(((ServerSession) client.client)::view).waitMillis())
+                .isEqualTo(Map.of(WaitReason.FULL_ADDRESS, 20L));
         limit(10);
         assertThat(confirms).containsExactly("1", "2", "3");
         assertNothingIsLeft();

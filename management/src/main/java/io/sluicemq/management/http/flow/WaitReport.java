@@ -18,11 +18,13 @@ public record WaitReport(List<Wait> waits) {
      * The connections of one virtual host that wait for the same reason and holder.
      *
      * @param reason see {@link WaitReason#label}
+     * @param waitingMillis the longest of their waits; 0 if unknown
      * @param connections the names of the first few of them
      * @param clients the same names, each with its client ID and user
      */
     public record Wait(
-            String virtualHost, String reason, String waitsFor, String holder, int count, List<String> connections,
+            String virtualHost, String reason, String waitsFor, String holder, int count, long waitingMillis,
+            List<String> connections,
             List<String> clients) {}
 
     private record Cause(String virtualHost, WaitReason reason, String holder) implements Comparable<Cause> {
@@ -43,6 +45,7 @@ public record WaitReport(List<Wait> waits) {
         List<Wait> waits = new ArrayList<>();
         groups.forEach((cause, all) -> waits.add(new Wait(
                 cause.virtualHost, cause.reason.label(), cause.reason.description(), cause.holder, all.size(),
+                all.stream().mapToLong(each -> each.waitMillis().getOrDefault(cause.reason, 0L)).max().orElse(0),
                 all.stream().limit(MAX_NAMED_CONNECTIONS).map(ConnectionView::name).toList(),
                 all.stream().limit(MAX_NAMED_CONNECTIONS).map(ConnectionView::label).toList())));
         waits.sort(Comparator.comparingInt(Wait::count).reversed());

@@ -135,7 +135,8 @@ export function explainBlocking(address) {
 const explainWait = wait => h('p', {key: wait.vhost + ' ' + wait.reason + ' ' + wait.holder + f.onShard(wait)},
     chip('warn', f.plural(wait.count, 'connection')), ' waiting for ' + wait.waits_for
         + (wait.vhost === '/' ? '' : ' in ' + wait.vhost) + f.onShard(wait) + ', such as ',
-    clientLink(wait.connections[0], wait.clients[0]), '. Held by ' + wait.holder + '.');
+    clientLink(wait.connections[0], wait.clients[0]), '. Held by ' + wait.holder
+        + (wait.waiting_ms > 0 ? ', for ' + f.duration(wait.waiting_ms) : '') + '.');
 
 /** Describes a shared resource of which a holder is at its limit. */
 const explainResource = each => h('div', {key: each.resource + f.onShard(each)},

@@ -66,7 +66,8 @@ final class BlockedProducerReport {
             if (!wait.reason().equals(WaitReason.FULL_ADDRESS.label()) || !listed.containsAll(wait.connections())) {
                 lines.add(UnitFormat.count(wait.count(), "connection") + " in virtual host " + wait.virtualHost()
                         + " waiting for " + wait.waitsFor());
-                lines.add("  held by " + wait.holder());
+                lines.add("  held by " + wait.holder()
+                        + (wait.waitingMillis() == 0 ? "" : ", for " + UnitFormat.millis(wait.waitingMillis())));
                 wait.clients().forEach(name -> lines.add("  " + name));
             }
         }

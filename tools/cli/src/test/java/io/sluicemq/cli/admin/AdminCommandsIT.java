@@ -157,13 +157,14 @@ class AdminCommandsIT {
         for (WaitReason reason : WaitReason.values()) {
             ConnectionView waiting = new ConnectionView(
                     "client 1", "/", "u", "u", "p", "", "", 0, 0, ConnectionDetails.UNKNOWN,
-                    Map.of(reason, "the holder"));
+                    Map.of(reason, "the holder"), Map.of(reason, 4_230L));
             response = ApiResponse.of(RecordJson.write(WaitReport.of(List.of(waiting, waiting))));
 
             assertThat(run(new WhyBlockedCommand())).isZero();
 
             assertThat(out.toString().lines()).endsWith(
-                    "2 connections in virtual host / waiting for " + reason.description(), "  held by the holder",
+                    "2 connections in virtual host / waiting for " + reason.description(),
+                    "  held by the holder, for 4.2 s",
                     "  client 1 (user u)", "  client 1 (user u)");
         }
         assertThat(out.toString()).doesNotContain("No producer is blocked");
