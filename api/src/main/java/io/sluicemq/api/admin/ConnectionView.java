@@ -1,8 +1,8 @@
 package io.sluicemq.api.admin;
 
 import io.sluicemq.api.message.ConnectionIdentity;
+import io.sluicemq.api.producer.WaitReason;
 import io.sluicemq.api.session.ConnectionDetails;
-import io.sluicemq.api.session.WaitReason;
 import java.util.Map;
 
 /**

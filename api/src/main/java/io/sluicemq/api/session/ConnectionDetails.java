@@ -1,6 +1,7 @@
 package io.sluicemq.api.session;
 
 import io.sluicemq.api.producer.Producer;
+import io.sluicemq.api.producer.WaitReason;
 import io.sluicemq.api.topology.AddressOperations;
 import java.util.List;
 import java.util.Map;

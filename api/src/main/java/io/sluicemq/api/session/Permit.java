@@ -1,6 +1,7 @@
 package io.sluicemq.api.session;
 
 import io.sluicemq.api.producer.ClientProducer;
+import io.sluicemq.api.producer.Wait;
 import io.sluicemq.base.LoopOwned;
 import java.util.List;
 import org.jspecify.annotations.Nullable;

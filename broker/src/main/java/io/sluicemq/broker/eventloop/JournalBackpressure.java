@@ -1,6 +1,6 @@
 package io.sluicemq.broker.eventloop;
 
-import io.sluicemq.api.session.WaitReason;
+import io.sluicemq.api.producer.WaitReason;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.broker.queue.Queue;

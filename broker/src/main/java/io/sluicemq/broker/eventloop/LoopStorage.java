@@ -2,7 +2,7 @@ package io.sluicemq.broker.eventloop;
 
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.Completion;
-import io.sluicemq.api.session.WaitReason;
+import io.sluicemq.api.producer.WaitReason;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.broker.journal.BrokerJournal;

@@ -1,7 +1,7 @@
 package io.sluicemq.broker.eventloop;
 
-import io.sluicemq.api.session.Wait;
-import io.sluicemq.api.session.WaitReason;
+import io.sluicemq.api.producer.Wait;
+import io.sluicemq.api.producer.WaitReason;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
 import java.util.HashMap;

@@ -9,7 +9,7 @@ import io.sluicemq.api.message.Message;
 import io.sluicemq.api.producer.BlockedReason;
 import io.sluicemq.api.producer.Producer;
 import io.sluicemq.api.producer.UncooperativeProducerAction;
-import io.sluicemq.api.session.Wait;
+import io.sluicemq.api.producer.Wait;
 import io.sluicemq.api.topology.QueueKind;
 import io.sluicemq.base.Histogram;
 import io.sluicemq.base.Loop;

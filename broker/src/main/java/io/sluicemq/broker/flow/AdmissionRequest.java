@@ -7,7 +7,7 @@ import io.sluicemq.api.admin.Counter;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.producer.BlockedReason;
 import io.sluicemq.api.producer.Producer;
-import io.sluicemq.api.session.Wait;
+import io.sluicemq.api.producer.Wait;
 import io.sluicemq.base.Loop;
 import io.sluicemq.broker.eventloop.QueueProxy;
 import io.sluicemq.broker.flow.SessionRateLimits.RatePermit;

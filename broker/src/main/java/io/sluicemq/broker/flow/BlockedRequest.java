@@ -4,7 +4,7 @@ import static java.util.Objects.requireNonNull;
 
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.producer.Producer;
-import io.sluicemq.api.session.Wait;
+import io.sluicemq.api.producer.Wait;
 import io.sluicemq.api.topology.QueueKind;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;

@@ -1,6 +1,6 @@
 package io.sluicemq.broker.flow;
 
-import io.sluicemq.api.session.WaitReason;
+import io.sluicemq.api.producer.WaitReason;
 
 /**
  * The conditions that a message must meet before it is stored, in the order in which {@link AdmissionController} tests

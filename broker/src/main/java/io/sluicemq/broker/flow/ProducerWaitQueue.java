@@ -2,7 +2,7 @@ package io.sluicemq.broker.flow;
 
 import static java.util.Objects.requireNonNull;
 
-import io.sluicemq.api.session.Wait;
+import io.sluicemq.api.producer.Wait;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.base.MixedKeyMap;
 import io.sluicemq.broker.eventloop.QueueProxy;

@@ -1,7 +1,7 @@
 package io.sluicemq.broker.flow;
 
 import io.sluicemq.api.producer.BlockedReason;
-import io.sluicemq.api.session.Wait;
+import io.sluicemq.api.producer.Wait;
 import io.sluicemq.broker.resource.capacity.CapacityAccount;
 import org.jspecify.annotations.Nullable;
 

@@ -3,7 +3,7 @@ package io.sluicemq.hostile;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.sluicemq.api.admin.ConnectionView;
-import io.sluicemq.api.session.WaitReason;
+import io.sluicemq.api.producer.WaitReason;
 import io.sluicemq.cost.ProtocolScript;
 import io.sluicemq.harness.DeterministicBroker;
 import io.sluicemq.protocol.amqp091.codec.RawFrames;

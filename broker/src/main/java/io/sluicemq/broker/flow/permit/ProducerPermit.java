@@ -5,7 +5,7 @@ import io.sluicemq.api.producer.ClientProducer;
 import io.sluicemq.api.producer.ClientProducer.FlowSupport;
 import io.sluicemq.api.producer.ClientProducer.StopReason;
 import io.sluicemq.api.producer.PublishResult;
-import io.sluicemq.api.session.WaitReason;
+import io.sluicemq.api.producer.WaitReason;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
 import java.util.concurrent.TimeUnit;

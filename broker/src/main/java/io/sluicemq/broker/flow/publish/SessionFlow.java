@@ -4,10 +4,10 @@ import static java.util.Objects.requireNonNull;
 
 import io.sluicemq.api.message.BodyStore;
 import io.sluicemq.api.message.ConnectionIdentity;
+import io.sluicemq.api.producer.Wait;
+import io.sluicemq.api.producer.WaitReason;
 import io.sluicemq.api.session.Broker.SessionSpec;
 import io.sluicemq.api.session.SessionListener;
-import io.sluicemq.api.session.Wait;
-import io.sluicemq.api.session.WaitReason;
 import io.sluicemq.base.LogRateLimiter;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.base.resource.Holder;

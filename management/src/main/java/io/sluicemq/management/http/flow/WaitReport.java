@@ -1,7 +1,7 @@
 package io.sluicemq.management.http.flow;
 
 import io.sluicemq.api.admin.ConnectionView;
-import io.sluicemq.api.session.WaitReason;
+import io.sluicemq.api.producer.WaitReason;
 import io.sluicemq.base.KeyOrder;
 import java.util.ArrayList;
 import java.util.Comparator;

@@ -4,7 +4,7 @@ import static java.nio.charset.StandardCharsets.ISO_8859_1;
 
 import io.netty.buffer.ByteBuf;
 import io.sluicemq.api.BrokerError;
-import io.sluicemq.api.session.WaitReason;
+import io.sluicemq.api.producer.WaitReason;
 import io.sluicemq.api.transport.TransportConnection;
 import io.sluicemq.base.LogEvent;
 import io.sluicemq.base.LoopOwned;

@@ -8,7 +8,7 @@ import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.auth.UserPrincipal;
 import io.sluicemq.api.message.BodyStore;
 import io.sluicemq.api.message.Message;
-import io.sluicemq.api.session.WaitReason;
+import io.sluicemq.api.producer.WaitReason;
 import io.sluicemq.api.topology.Route;
 import io.sluicemq.api.transport.Protocol;
 import io.sluicemq.protocol.common.address.JmsDestination;

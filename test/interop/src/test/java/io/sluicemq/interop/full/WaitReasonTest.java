@@ -8,7 +8,7 @@ import com.rabbitmq.client.AMQP;
 import com.rabbitmq.client.Channel;
 import com.rabbitmq.client.ConnectionFactory;
 import com.rabbitmq.client.MessageProperties;
-import io.sluicemq.api.session.WaitReason;
+import io.sluicemq.api.producer.WaitReason;
 import io.sluicemq.harness.EmbeddedCluster;
 import io.sluicemq.harness.RawMqttClient;
 import io.sluicemq.harness.StompClient;

@@ -2,8 +2,8 @@ package io.sluicemq.broker.engine;
 
 import static io.sluicemq.simulation.InvariantViolationError.unless;
 
-import io.sluicemq.api.session.Wait;
-import io.sluicemq.api.session.WaitReason;
+import io.sluicemq.api.producer.Wait;
+import io.sluicemq.api.producer.WaitReason;
 import io.sluicemq.broker.eventloop.LoopStorage;
 import io.sluicemq.broker.flow.AdmissionController;
 import io.sluicemq.broker.flow.AdmissionRequest;

@@ -7,7 +7,7 @@ import io.sluicemq.api.admin.AddressView.ConsumerUsage;
 import io.sluicemq.api.admin.AddressView.QueueUsage;
 import io.sluicemq.api.admin.AddressView.SlowConsumerRule;
 import io.sluicemq.api.admin.LimitsView;
-import io.sluicemq.api.session.WaitReason;
+import io.sluicemq.api.producer.WaitReason;
 import io.sluicemq.cli.text.TerminalEscaper;
 import io.sluicemq.cli.text.UnitFormat;
 import io.sluicemq.management.http.flow.AddressReport;

@@ -2,7 +2,7 @@ package io.sluicemq.protocol.common.connection;
 
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.Callback;
-import io.sluicemq.api.session.WaitReason;
+import io.sluicemq.api.producer.WaitReason;
 import io.sluicemq.base.LoopOwned;
 import java.util.ArrayDeque;
 import java.util.function.Consumer;

@@ -2,7 +2,7 @@ package io.sluicemq.protocol.common.connection;
 
 import static java.util.Objects.requireNonNull;
 
-import io.sluicemq.api.session.WaitReason;
+import io.sluicemq.api.producer.WaitReason;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.base.LoopTimeScheduler;
 import org.jspecify.annotations.Nullable;

@@ -4,7 +4,7 @@ import io.netty.buffer.ByteBuf;
 import io.netty.buffer.Unpooled;
 import io.sluicemq.api.message.ChunkedBody;
 import io.sluicemq.api.message.PortableMessage.Body;
-import io.sluicemq.api.session.WaitReason;
+import io.sluicemq.api.producer.WaitReason;
 import io.sluicemq.base.LoopOwned;
 import java.nio.ByteBuffer;
 import java.util.ArrayDeque;

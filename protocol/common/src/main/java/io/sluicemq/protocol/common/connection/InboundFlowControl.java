@@ -2,8 +2,8 @@ package io.sluicemq.protocol.common.connection;
 
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.producer.InputReport;
+import io.sluicemq.api.producer.WaitReason;
 import io.sluicemq.api.session.Permit;
-import io.sluicemq.api.session.WaitReason;
 import io.sluicemq.api.topology.Destination;
 import io.sluicemq.api.topology.PublishDestination;
 import io.sluicemq.base.LoopOwned;

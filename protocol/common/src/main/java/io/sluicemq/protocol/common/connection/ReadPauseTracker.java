@@ -1,6 +1,6 @@
 package io.sluicemq.protocol.common.connection;
 
-import io.sluicemq.api.session.WaitReason;
+import io.sluicemq.api.producer.WaitReason;
 import io.sluicemq.api.transport.TransportConnection;
 import io.sluicemq.base.LoopOwned;
 

@@ -1,4 +1,4 @@
-package io.sluicemq.api.session;
+package io.sluicemq.api.producer;
 
 /**
  * Why a publish or a connection waits. The code that starts the wait records it, and {@code sluicemq why} prints it.

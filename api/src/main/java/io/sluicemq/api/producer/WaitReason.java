@@ -1,4 +1,4 @@
-package io.sluicemq.api.session;
+package io.sluicemq.api.producer;
 
 import java.util.Locale;
 
