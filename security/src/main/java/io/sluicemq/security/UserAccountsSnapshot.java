@@ -12,7 +12,6 @@ import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.Map;
 import java.util.Objects;
-import java.util.Set;
 import java.util.concurrent.atomic.AtomicLong;
 import org.jspecify.annotations.Nullable;
 
@@ -87,7 +86,7 @@ public final class UserAccountsSnapshot {
      */
     public UserAccess resolve(UserAccess own, Collection<String> groupNames) {
         UserAccess all = groupNames.stream().map(groups::get).filter(Objects::nonNull).reduce(own, UserAccess::union);
-        return all.withLimits(all.limits().with(own.limits().limits())).withGroups(Set.copyOf(groupNames));
+        return all.withLimits(all.limits().with(own.limits().limits())).withGroups(ImmutableCopy.ofSet(groupNames));
     }
 
     /** Returns the user's own access and that of each group, by a description such as {@code group 'devices'}. */

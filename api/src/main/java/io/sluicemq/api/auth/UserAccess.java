@@ -31,7 +31,7 @@ public record UserAccess(
 
     public UserAccess {
         byVirtualHost = ImmutableCopy.ofMap(byVirtualHost);
-        groups = Set.copyOf(groups);
+        groups = ImmutableCopy.ofSet(groups);
     }
 
     public UserAccess(Map<String, VirtualHostPermissions> byVirtualHost, @Nullable VirtualHostPermissions fallback,

@@ -1,6 +1,5 @@
 package io.sluicemq.base.resource;
 
-import io.sluicemq.base.KeyOrder;
 import io.sluicemq.base.resource.ResourceUsage.HolderUsage;
 import java.util.ArrayList;
 import java.util.Comparator;
@@ -28,7 +27,7 @@ public final class ResourceLedger {
     private record ReportGroup(@Nullable String virtualHost, Holder.Kind kind) implements Comparable<ReportGroup> {
         @Override
         public int compareTo(ReportGroup other) {
-            return KeyOrder.compareComponents(this, other);
+            return String.valueOf(virtualHost).compareTo(String.valueOf(other.virtualHost));
         }
     }
 

@@ -1,6 +1,5 @@
 package io.sluicemq.base.resource;
 
-import io.sluicemq.base.KeyOrder;
 import java.util.Objects;
 
 /** One holder's access to a {@link ResourceLedger}. It has no state of its own, and needs no closing. Thread-safe. */
@@ -87,6 +86,6 @@ public record Share(ResourceLedger ledger, Holder holder) implements Comparable<
 
     @Override
     public int compareTo(Share other) {
-        return KeyOrder.compareComponents(this, other);
+        return holder.compareTo(other.holder);
     }
 }

@@ -56,6 +56,7 @@ class HashCollisionRulesTest {
             Map.entry("JournalBackpressure.waitingFor", "identities"),
             Map.entry("JournalBackpressure.blocked", "identities"),
             Map.entry("PeriodicTaskScheduler.tasks", "identities"),
+            Map.entry("SessionWaitCounts.bySession", "identities"),
             Map.entry("WeakArrayCache.metadata", "identities"),
             Map.entry("JournalReadScheduler.waiting", "identities"),
             Map.entry("MessageImportHttpRoutes.uploads", "each key has a random ID"),

@@ -22,7 +22,6 @@ import io.sluicemq.management.http.route.HttpRoute;
 import io.sluicemq.management.http.route.ManagementShares;
 import java.io.IOException;
 import java.lang.reflect.Proxy;
-import java.net.InetSocketAddress;
 import java.net.Socket;
 import java.util.ArrayList;
 import java.util.Base64;
@@ -50,7 +49,7 @@ class ManagementExhaustionTest {
               - {match: full, max-size-messages: 1, address-full-policy: block}
             """;
 
-    private final List<Socket> stalled = new ArrayList<>();
+    private final StalledSockets stalled = new StalledSockets();
     private ExhaustedBroker broker;
 
     @Test
@@ -114,29 +113,26 @@ class ManagementExhaustionTest {
         channel.waitForConfirmsOrDie();
     }
 
-    private Socket send(String user, String path, String body, int declaredBytes) throws IOException {
-        Socket socket = new Socket();
-        socket.setReceiveBufferSize(4096);
-        socket.connect(new InetSocketAddress("127.0.0.1", broker.process().httpUri().getPort()));
-        socket.getOutputStream()
-                .write(("POST " + QUEUES + path + " HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n"
-                        + "Authorization: Basic "
+    /** The requests are ASCII. */
+    private Socket send(StalledSockets sockets, String user, String path, String body, int declaredBytes)
+            throws IOException {
+        return sockets.open(broker.process().httpUri().getPort(),
+                "POST " + QUEUES + path + " HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\nAuthorization: Basic "
                         + Base64.getEncoder().encodeToString((user + ":" + user).getBytes(UTF_8))
                         + "\r\nContent-Type: application/json\r\nContent-Length: "
-                        + Math.max(declaredBytes, body.getBytes(UTF_8).length) + "\r\n\r\n" + body).getBytes(UTF_8));
-        return socket;
+                        + Math.max(declaredBytes, body.length()) + "\r\n\r\n" + body);
     }
 
     private String post(String user, String path, String body) throws IOException {
-        try (Socket socket = send(user, path, body, 0)) {
-            return new String(socket.getInputStream().readAllBytes(), UTF_8);
+        try (StalledSockets own = new StalledSockets()) {
+            return new String(send(own, user, path, body, 0).getInputStream().readAllBytes(), UTF_8);
         }
     }
 
     /** Sends requests whose responses nobody reads. */
     private void stall(int requests, String path, String body, int declaredBytes) throws IOException {
         for (int i = 0; i < requests; i++) {
-            stalled.add(send(HOG, path, body, declaredBytes));
+            send(stalled, HOG, path, body, declaredBytes);
         }
     }
 
@@ -153,10 +149,7 @@ class ManagementExhaustionTest {
     }
 
     private void release(Resource resource) throws IOException {
-        for (Socket socket : stalled) {
-            socket.close();
-        }
-        stalled.clear();
+        stalled.close();
         ExhaustedBroker.eventually().untilAsserted(
                 () -> assertThat(broker.usage(resource).holders()).noneMatch(each -> each.name().equals(HOG)));
     }
