@@ -243,7 +243,7 @@ public enum LogEvent {
             "A sector of a journal file keeps failing while the rest of the disk works. Its bytes count as corrupt.",
             "Take a backup and replace the disk."),
     SCRUB_FAILED(5110, Level.ERROR,
-            "The background check found a corrupt or unreadable journal segment. No message has been removed yet.",
+            "The background check found a corrupt or unreadable journal file. No message has been removed yet.",
             "Take a backup and check the disk. `sluicemq journal repair --dry-run` lists the affected messages."),
     INDEX_RESTORED(5111, Level.WARN,
             "A block of a queue's index was corrupt. The queue read its mirror and replaced it. No message was affected.",

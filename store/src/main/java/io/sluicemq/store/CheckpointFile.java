@@ -86,51 +86,56 @@ record CheckpointFile(String name, long position, long replayFrom, UUID journalI
      */
     static @Nullable CheckpointFile read(Disk disk, String name, Consumer<ByteBuffer> consumer) throws IOException {
         try (DiskFile file = disk.openReadOnly(name)) {
-            long size = file.sizeBytes();
-            BufferedInput in = new BufferedInput(file, size);
-            ByteBuffer header = in.take(HEADER_BYTES);
-            if (header == null) {
+            return read(file, disk.location(), name, consumer);
+        }
+    }
+
+    static @Nullable CheckpointFile read(DiskFile file, String directory, String name, Consumer<ByteBuffer> consumer)
+            throws IOException {
+        long size = file.sizeBytes();
+        BufferedInput in = new BufferedInput(file, size);
+        ByteBuffer header = in.take(HEADER_BYTES);
+        if (header == null) {
+            return null;
+        }
+        byte[] magic = new byte[MAGIC.length];
+        header.get(magic);
+        int format = header.getInt();
+        header.getInt();
+        long position = header.getLong();
+        long replayFrom = header.getLong();
+        UUID journalId = new UUID(header.getLong(), header.getLong());
+        if (!java.util.Arrays.equals(magic, MAGIC)
+                || header.getInt() != crcOf(header.duplicate().position(0).limit(CRC_AT))
+                || !name.equals(fileName(position))) {
+            return null;
+        }
+        if (format != FORMAT) {
+            throw new UnsupportedJournalFormatException(directory, name + " has format " + format
+                    + ", but this version of SluiceMQ supports only format " + FORMAT);
+        }
+        long chunks = 0;
+        long bytes = 0;
+        while (true) {
+            ByteBuffer start = in.take(CHUNK_HEADER_BYTES);
+            if (start == null) {
                 return null;
             }
-            byte[] magic = new byte[MAGIC.length];
-            header.get(magic);
-            int format = header.getInt();
-            header.getInt();
-            long position = header.getLong();
-            long replayFrom = header.getLong();
-            UUID journalId = new UUID(header.getLong(), header.getLong());
-            if (!java.util.Arrays.equals(magic, MAGIC)
-                    || header.getInt() != crcOf(header.duplicate().position(0).limit(CRC_AT))
-                    || !name.equals(fileName(position))) {
+            int length = start.getInt();
+            int checksum = start.getInt();
+            if (length == 0) {
+                ByteBuffer end = in.take(TRAILER_BYTES - CHUNK_HEADER_BYTES);
+                boolean intact = end != null && crcOf(end) == checksum && end.getLong() == chunks
+                        && end.getLong() == bytes;
+                return intact ? new CheckpointFile(name, position, replayFrom, journalId, chunks, size) : null;
+            }
+            ByteBuffer chunk = length < 0 ? null : in.take(length);
+            if (chunk == null || crcOf(chunk) + (int) chunks != checksum) {
                 return null;
             }
-            if (format != FORMAT) {
-                throw new UnsupportedJournalFormatException(disk.location(), name + " has format " + format
-                        + ", but this version of SluiceMQ supports only format " + FORMAT);
-            }
-            long chunks = 0;
-            long bytes = 0;
-            while (true) {
-                ByteBuffer start = in.take(CHUNK_HEADER_BYTES);
-                if (start == null) {
-                    return null;
-                }
-                int length = start.getInt();
-                int checksum = start.getInt();
-                if (length == 0) {
-                    ByteBuffer end = in.take(TRAILER_BYTES - CHUNK_HEADER_BYTES);
-                    boolean intact = end != null && crcOf(end) == checksum && end.getLong() == chunks
-                            && end.getLong() == bytes;
-                    return intact ? new CheckpointFile(name, position, replayFrom, journalId, chunks, size) : null;
-                }
-                ByteBuffer chunk = length < 0 ? null : in.take(length);
-                if (chunk == null || crcOf(chunk) + (int) chunks != checksum) {
-                    return null;
-                }
-                consumer.accept(chunk);
-                chunks++;
-                bytes += length;
-            }
+            consumer.accept(chunk);
+            chunks++;
+            bytes += length;
         }
     }
 

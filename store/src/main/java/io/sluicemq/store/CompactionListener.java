@@ -1,6 +1,7 @@
 package io.sluicemq.store;
 
 import java.nio.ByteBuffer;
+import org.jspecify.annotations.Nullable;
 
 /** Compaction callbacks. They run on the housekeeping thread and must not block; any thread may respond later. */
 public interface CompactionListener {
@@ -24,6 +25,14 @@ public interface CompactionListener {
     /** Returns how many moves the current batch may have. The result is positive, and may grow with each prepared move. */
     default int maxBatchRecords() {
         return Integer.MAX_VALUE;
+    }
+
+    /**
+     * Returns what the copy of a prepared record should state about it, or null. A {@link JournalSalvage} passes it to
+     * {@link JournalReplayVisitor#described}.
+     */
+    default @Nullable ByteBuffer describe(long position, int type, ByteBuffer payload) {
+        return null;
     }
 
     /**

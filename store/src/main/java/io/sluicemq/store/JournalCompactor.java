@@ -6,6 +6,7 @@ import io.sluicemq.base.LogEvent;
 import io.sluicemq.store.disk.Disk;
 import java.io.IOException;
 import java.nio.ByteBuffer;
+import java.nio.ByteOrder;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Arrays;
@@ -228,7 +229,9 @@ final class JournalCompactor {
         retainedAtMeasure = cursor == 0 ? segment.retainedBytes() : retainedAtMeasure;
         for (long at = nextLive(segment); at != LiveRecordSearch.NONE; at = nextLive(segment)) {
             int bytes = reader(segment).payloadBytes(at);
-            measuredBytes += bytes == LiveRecordReader.INVALID ? 0 : policy.copyCostBytes(bytes);
+            measuredBytes += bytes == LiveRecordReader.INVALID
+                    ? 0
+                    : policy.copyCostBytes(bytes + reader(segment).descriptionBytes(at));
             cursor = at + JournalRecordFormat.ALIGNMENT;
             if (journal.nanoTime() - now > MAX_STEP_NANOS) {
                 return 0;
@@ -305,6 +308,7 @@ final class JournalCompactor {
 
     /** Returns the size of the copy, which is 0 if the record stays, or {@link JournalClient#NO_CAPACITY}. */
     private int copyRecord(JournalSegment segment, long at) throws IOException {
+        long origin = reader(segment).origin(at);
         RelocatedRecord record = reader(segment).read(at);
         if (record == null) {
             CorruptJournalException corruption = journal.corruptionAt(at, "invalid record");
@@ -318,7 +322,9 @@ final class JournalCompactor {
         }
         ByteBuffer payload = record.payload().clear();
         int length = JournalRecordFormat.MOVED_PREFIX_BYTES + payload.limit();
-        int bytes = JournalRecordFormat.recordBytes(length);
+        ByteBuffer description = describe(at, origin, record);
+        int bytes = JournalRecordFormat.recordBytes(length)
+                + (description == null ? 0 : JournalRecordFormat.recordBytes(description.remaining()));
         if (bytes > capacityBytes() && !policy.mayUseReserve(segment)) {
             cursor = segment.end;
             return 0;
@@ -334,6 +340,9 @@ final class JournalCompactor {
         ByteBuffer target = claim.payload(length);
         RelocatedRecord.encodePrefix(target, at, record.type());
         target.put(payload);
+        if (description != null) {
+            claim.addSecond(length, JournalRecordFormat.DESCRIPTION, description, journal.journalId());
+        }
         claim.complete(length, JournalRecordFormat.MOVED, journal.synced(), journal.journalId());
         addMove(at, position, payload.limit());
         segment.compacted = true;
@@ -343,6 +352,17 @@ final class JournalCompactor {
         credit = Math.max(credit - bytes, -bytes - minSliceBytes());
         creditPosition += bytes;
         return bytes;
+    }
+
+    /** Returns null if the copy says everything. It shares its claim, and thus its segment, with its description. */
+    private @Nullable ByteBuffer describe(long at, long origin, RelocatedRecord record) {
+        ByteBuffer own = listener.describe(at, record.type(), record.payload());
+        if (own == null && origin == at) {
+            return null;
+        }
+        ByteBuffer all = ByteBuffer.allocate(Long.BYTES + (own == null ? 0 : own.remaining()))
+                .order(ByteOrder.LITTLE_ENDIAN).putLong(origin);
+        return (own == null ? all : all.put(own)).flip();
     }
 
     private void addMove(long original, long copy, int bytes) {

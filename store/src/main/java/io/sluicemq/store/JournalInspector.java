@@ -221,6 +221,8 @@ public final class JournalInspector {
         StringBuilder line = new StringBuilder().append(scanner.position()).append(' ');
         switch (type) {
             case JournalRecordFormat.PAD -> line.append("pad");
+            case JournalRecordFormat.DESCRIPTION ->
+                line.append("description of the copy, first written at ").append(payload.getLong(0));
             case JournalRecordFormat.MIRROR -> {
                 line.append("mirror of");
                 while (payload.hasRemaining()) {

@@ -46,6 +46,9 @@ final class JournalRecordFormat {
     /** Repeats earlier records; see {@link MirroredRecord}. Older releases skip it, like every internal type. */
     static final int MIRROR = 251;
 
+    /** Describes the copy directly before it. Payload: the first position of the record (8 bytes), the caller's bytes. */
+    static final int DESCRIPTION = 250;
+
     static final int SEAL_PAYLOAD_BYTES = 8;
     static final int SEAL_BYTES = aligned(HEADER_BYTES + SEAL_PAYLOAD_BYTES);
     static final int MOVED_PREFIX_BYTES = 12;

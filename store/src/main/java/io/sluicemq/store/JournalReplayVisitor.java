@@ -23,6 +23,14 @@ public interface JournalReplayVisitor {
     void moved(long from, long to, int type, ByteBuffer payload);
 
     /**
+     * Follows {@link #moved} for the copy of a copy, and for one that the {@link CompactionListener} has described.
+     *
+     * @param origin the position at which the record was first written
+     * @param description empty if the listener supplied none
+     */
+    default void described(long copy, long origin, ByteBuffer description) {}
+
+    /**
      * Called after the last record, before any file is modified. Recovery fails if a record that this method retains is
      * not in the journal.
      */

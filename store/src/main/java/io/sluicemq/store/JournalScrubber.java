@@ -16,7 +16,7 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
 
 /**
- * Slowly verifies the synced records of all segments with live data, so that damage is found before a consumer needs
+ * Slowly verifies the checkpoints and the synced records of all segments with live data, so that damage is found before a consumer needs
  * the message. It reads from the device, and changes no file. The public methods are thread-safe.
  */
 public final class JournalScrubber {
@@ -83,6 +83,7 @@ public final class JournalScrubber {
         if (now - dueNanos >= 0) {
             if (remaining.isEmpty()) {
                 remaining.addAll(Arrays.asList(segments.all()));
+                verifyCheckpoints();
             }
             if (scrub(remaining.element())) {
                 remaining.remove();
@@ -94,6 +95,31 @@ public final class JournalScrubber {
             dueNanos = now + (remaining.isEmpty() ? PASS_INTERVAL_NANOS : STEP_NANOS);
         }
         return dueNanos - now;
+    }
+
+    /** Recovery needs one of the two, so a corrupt one must be replaced before the other fails. */
+    private void verifyCheckpoints() {
+        try {
+            for (Disk.Entry each : disk.list()) {
+                if (CheckpointFile.isName(each.name()) && isCorrupt(each.name())) {
+                    onFailure(new CorruptJournalException(disk.location(), each.name(), 0, "invalid checkpoint"));
+                    journal.mirrorListener().onCheckpointCorrupt();
+                }
+            }
+        } catch (IOException e) {
+            onFailure(e);
+        }
+    }
+
+    private boolean isCorrupt(String checkpoint) throws IOException {
+        try (DiskFile file = disk.openUncached(checkpoint)) {
+            return CheckpointFile.read(file, disk.location(), checkpoint, _ -> {}) == null;
+        } catch (IOException e) {
+            if (disk.exists(checkpoint)) {
+                throw e;
+            }
+            return false; // a later one has replaced it
+        }
     }
 
     /** Returns whether the segment is finished. */

@@ -61,6 +61,43 @@ final class LiveRecordReader implements AutoCloseable {
         return new RelocatedRecord(position, type, slice(offset + length - payloadBytes, offset + length));
     }
 
+    /** Returns the position at which a record was first written. Call before {@link #read}, which verifies it. */
+    long origin(long position) throws IOException {
+        if (payloadBytes(position) == INVALID || !isCopy(position)) {
+            return position;
+        }
+        load(position, JournalRecordFormat.HEADER_BYTES + Long.BYTES);
+        long from = buffer.getLong(offsetOf(position) + JournalRecordFormat.HEADER_BYTES);
+        long next = endOf(position);
+        int length = descriptionLength(next);
+        return length > 0 && load(next, length)
+                && JournalRecordFormat.isValid(buffer, offsetOf(next), length, next, journalId, crc)
+                        ? buffer.getLong(offsetOf(next) + JournalRecordFormat.HEADER_BYTES)
+                        : from;
+    }
+
+    /** Estimates the space for the description of a record's copy. Call after {@link #payloadBytes}. */
+    int descriptionBytes(long position) throws IOException {
+        return isCopy(position)
+                ? Math.max(JournalRecordFormat.recordBytes(Long.BYTES),
+                        JournalRecordFormat.aligned(descriptionLength(endOf(position))))
+                : 0;
+    }
+
+    private long endOf(long position) {
+        return position + JournalRecordFormat.aligned(JournalRecordFormat.length(buffer, offsetOf(position)));
+    }
+
+    /** Returns the unverified length of the description at a position, or 0 if there is none. */
+    private int descriptionLength(long position) throws IOException {
+        if (!load(position, JournalRecordFormat.HEADER_BYTES)
+                || JournalRecordFormat.type(buffer, offsetOf(position)) != JournalRecordFormat.DESCRIPTION) {
+            return 0;
+        }
+        int length = JournalRecordFormat.length(buffer, offsetOf(position));
+        return length < JournalRecordFormat.HEADER_BYTES + Long.BYTES || length > segment.end - position ? 0 : length;
+    }
+
     private ByteBuffer slice(int from, int to) {
         return buffer.slice(from, to - from).order(ByteOrder.LITTLE_ENDIAN);
     }

@@ -13,6 +13,9 @@ public interface MirrorListener {
         return false;
     }
 
+    /** Asks for two new checkpoints, which are each other's fallback. Runs on any thread and must not block. */
+    default void onCheckpointCorrupt() {}
+
     /**
      * Asks the owner to append the record again and to release this one, if it is still in use. Runs on any thread and
      * must not block.

@@ -42,6 +42,16 @@ final class RecordReservation {
         return Objects.requireNonNull(view).limit(start + payloadBytes).position(start);
     }
 
+    /** Writes a second record, for which the claim has space after the first one. Call before {@link #complete}. */
+    void addSecond(int firstPayloadBytes, int type, ByteBuffer payload, long journalId) {
+        int at = offset + JournalRecordFormat.recordBytes(firstPayloadBytes);
+        ByteBuffer target = Objects.requireNonNull(view).clear();
+        target.put(at + JournalRecordFormat.HEADER_BYTES, payload, payload.position(), payload.remaining());
+        JournalRecordFormat.complete(target, at, payload.remaining(), type, Objects.requireNonNull(buffer).base + at,
+                -1,
+                journalId, crc);
+    }
+
     /** Publishes the record to the writer. */
     void complete(int payloadBytes, int type, long synced, long journalId) {
         AppendBuffer claimed = Objects.requireNonNull(buffer);

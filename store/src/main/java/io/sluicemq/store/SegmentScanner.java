@@ -42,6 +42,10 @@ final class SegmentScanner {
     private long next;
     private long position;
     private int length;
+
+    /** The result of {@link #position} before the last call of {@link #next}. */
+    private long previous;
+
     private long provenSynced;
     /** Created lazily. */
     private @Nullable RangeChecksums sums;
@@ -68,6 +72,7 @@ final class SegmentScanner {
     }
 
     ScanResult next() throws IOException {
+        previous = position;
         position = next;
         if (!isRecordAt(position, position, journalId)) {
             return ScanResult.NONE;
@@ -113,6 +118,10 @@ final class SegmentScanner {
             visitor.moved(moved.from(), position, moved.type(), moved.payload());
             return true;
         }
+        if (type == JournalRecordFormat.DESCRIPTION) {
+            ByteBuffer payload = payload();
+            visitor.described(previous, payload.getLong(), payload);
+        }
         if (type > JournalRecordFormat.MAX_USER_TYPE || position < checkpoint) {
             return false;
         }
@@ -138,7 +147,12 @@ final class SegmentScanner {
     boolean isUnused() throws IOException {
         long at = segment.firstRecord();
         long limit = Math.min(at + WINDOW_BYTES, segment.end);
-        return skipUnwritten(skipStaleRecords(at, limit), limit) == limit;
+        at = skipUnwritten(skipStaleRecords(at, limit), limit);
+        // A stale record may be corrupt, so only an intact record of this segment shows that a recycled file is in use.
+        while (at < limit && header().isRecycled() && !isIntactCandidate(at)) {
+            at = skipUnwritten(at + JournalRecordFormat.ALIGNMENT, limit);
+        }
+        return at >= limit;
     }
 
     /** A file with a corrupt header is searched like a new one. Reporting the header is up to the caller. */

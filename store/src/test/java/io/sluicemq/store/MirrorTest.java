@@ -47,6 +47,11 @@ class MirrorTest implements MirrorListener {
         unprotected.add(SimulatedJournal.text(payload) + (damage == null ? "" : " is corrupt"));
     }
 
+    @Override
+    public void onCheckpointCorrupt() {
+        unprotected.add("checkpoint");
+    }
+
     private long append(String text) {
         long position = journal.loop
                 .call(() -> journal.client.appendMirrored(TYPE, ByteBuffer.wrap(SimulatedJournal.bytes(text)), false));
@@ -150,6 +155,20 @@ class MirrorTest implements MirrorListener {
         scrub();
 
         assertThat(unprotected).containsExactly(mirrorIsCorrupt ? "block" : "block is corrupt");
+    }
+
+    @Test
+    void shouldFindACorruptCheckpointInTheBackground() {
+        long position = journal.journal.end();
+        journal.journal.beginCheckpoint(position).commit(journal.loop, _ -> {});
+        journal.run();
+        scrub();
+        assertThat(unprotected).isEmpty();
+
+        disk.failSector(CheckpointFile.fileName(position), 0, true);
+        scrub();
+
+        assertThat(unprotected).containsExactly("checkpoint");
     }
 
     @Test

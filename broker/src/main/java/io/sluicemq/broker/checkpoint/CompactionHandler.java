@@ -6,6 +6,7 @@ import io.sluicemq.broker.eventloop.LoopContext;
 import io.sluicemq.broker.journal.JournalRecordType;
 import io.sluicemq.broker.journal.MessageRecord;
 import io.sluicemq.broker.queue.Queue;
+import io.sluicemq.broker.queue.index.IndexEntry;
 import io.sluicemq.broker.queue.index.StoredIndex;
 import io.sluicemq.broker.recovery.CheckpointChunkType;
 import io.sluicemq.store.ChunkIndex;
@@ -30,6 +31,7 @@ import java.util.function.LongConsumer;
 import java.util.stream.Stream;
 import org.agrona.collections.Long2LongHashMap;
 import org.agrona.collections.LongHashSet;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Tells journal compaction which records are live and points queues at the copies. Called on a journal thread; the work
@@ -50,8 +52,14 @@ public final class CompactionHandler implements CompactionListener {
     /** Each batch rewrites an index block of each of its queues, so a batch for many queues is larger. */
     private static final int MOVES_PER_QUEUE = 512;
 
+    /** The stream offsets of a search may take about an eighth as much heap as the messages. */
+    private static final int MEMORY_BYTES_PER_OFFSET = 256;
+
+    private static final int MIN_OFFSETS = 1 << 12;
+    private static final int MAX_OFFSETS = 1 << 20;
+
     /** One loop's result of a search. The first loop reads it once all loops are done. */
-    private record LoopResult(LongHashSet holders, LongHashSet unreadable) {}
+    private record LoopResult(LongHashSet holders, LongHashSet unreadable, CopyDescriptions descriptions) {}
 
     private final LoopContext[] contexts;
     private final Loop home;
@@ -66,6 +74,8 @@ public final class CompactionHandler implements CompactionListener {
     private LongHashSet queueIds = new LongHashSet();
     /** The chunks of the current batch, by position. */
     private final Map<Long, ChunkIndex.Chunk> chunks = new HashMap<>();
+    private List<CopyDescriptions> descriptions = List.of();
+
     private int pendingLoops;
 
     public CompactionHandler(LoopContext[] contexts) {
@@ -78,20 +88,26 @@ public final class CompactionHandler implements CompactionListener {
         holders = new LongHashSet();
         unreadable = new LongHashSet();
         chunks.clear();
+        descriptions = List.of();
         queueIds = new LongHashSet();
         chunkIndex().findLive(search);
         home.execute(() -> {
             pendingLoops = contexts.length;
             List<LoopResult> results = new ArrayList<>();
+            int maxOffsets =
+                    Math.clamp(contexts[0].memory().budget().budgetBytes() / MEMORY_BYTES_PER_OFFSET / contexts.length,
+                            MIN_OFFSETS, MAX_OFFSETS);
             Runnable complete = () -> {
                 for (LoopResult each : results) {
                     holders.addAll(each.holders);
                     unreadable.addAll(each.unreadable);
                 }
+                descriptions = results.stream().map(LoopResult::descriptions).toList();
                 search.complete();
             };
             for (LoopContext context : contexts) {
-                LoopResult result = new LoopResult(new LongHashSet(), new LongHashSet());
+                LoopResult result =
+                        new LoopResult(new LongHashSet(), new LongHashSet(), new CopyDescriptions(maxOffsets));
                 results.add(result);
                 home.send(context.loop(), () -> forEachQueue(context, List.copyOf(context.queues().all()).iterator(),
                         (queue, steps) -> findLive(search, result, queue, steps), new ArrayDeque<>(), complete));
@@ -105,18 +121,35 @@ public final class CompactionHandler implements CompactionListener {
             result.holders.add(queue.id());
             search.add(position);
         };
-        queue.persistence().findPositions(search.lowest(), search.highest(), search::covers, found);
+        boolean hasOffsets = queue.persistence().keepsSequenceNumbers();
+        Consumer<IndexEntry> foundEntry = entry -> {
+            found.accept(entry.position());
+            if (hasOffsets && entry.notBeforeMillis() == 0) {
+                result.descriptions.addOffset(queue.id(), entry.position(), entry.sequence());
+            }
+        };
+        Runnable findInMemory = () -> {
+            queue.persistence().findPositions(search.lowest(), search.highest(), search::covers, found);
+            queue.persistence().findDetails(search::covers, foundEntry, result.descriptions::addUncommitted);
+        };
+        findInMemory.run();
         for (StoredIndex stored : queue.persistence().storedIndexes()) {
-            steps.add(next -> stored.findPositions(search.lowest(), search.highest(), search::covers, found,
+            steps.add(next -> stored.findEntries(search.lowest(), search.highest(), search::covers, foundEntry,
                     succeeded -> {
                         if (!succeeded) {
                             result.unreadable.add(queue.id());
                         }
-                        // Entries may have been loaded before the search began.
-                        queue.persistence().findPositions(search.lowest(), search.highest(), search::covers, found);
+                        findInMemory.run(); // entries may have been loaded before the search began
                         next.run();
                     }));
         }
+    }
+
+    @Override
+    public @Nullable ByteBuffer describe(long position, int type, ByteBuffer payload) {
+        return type == JournalRecordType.MESSAGE || type == JournalRecordType.BODY
+                ? CopyDescriptions.describe(descriptions, position, type, payload)
+                : null;
     }
 
     @Override

@@ -27,9 +27,16 @@ public final class IndexBlockRewriter implements MirrorListener {
     public record Target(LoopQueues queues, LoopStorage storage, LoopCounters counters, EventSource events) {}
 
     private final List<Target> loops;
+    private final CheckpointCoordinator checkpoints;
 
-    public IndexBlockRewriter(List<Target> loops) {
+    public IndexBlockRewriter(List<Target> loops, CheckpointCoordinator checkpoints) {
         this.loops = loops;
+        this.checkpoints = checkpoints;
+    }
+
+    @Override
+    public void onCheckpointCorrupt() {
+        var _ = checkpoints.checkpoint().thenCompose(_ -> checkpoints.checkpoint()); // a failure is logged
     }
 
     @Override

@@ -365,7 +365,7 @@ public final class BrokerEngine implements LinkBroker {
         contexts[0].loop().execute(checkpoints::start);
         contexts[0].loop().execute(diskShares::start);
         journal.setMirrorListener(new IndexBlockRewriter(Stream.of(contexts).map(each -> new IndexBlockRewriter.Target(
-                each.queues(), each.storage(), each.counters(), each.metrics().events())).toList()));
+                each.queues(), each.storage(), each.counters(), each.metrics().events())).toList(), checkpoints));
         store.recovery().clear();
     }
 

@@ -52,6 +52,7 @@ final class JournalIndexBlockStore implements IndexBlockStore {
     private final LoopQueueHost queueHost;
     private final LogRateLimiter failures;
     private final ArrayDeque<Discard> discards = new ArrayDeque<>(0);
+    private long failedPosition = BrokerJournal.NONE;
 
     JournalIndexBlockStore(Queue queue, LoopStorage storage, LoopMemoryTracker memory, LoopCounters counters,
             LoopQueueHost queueHost, LogRateLimiter failures) {
@@ -129,11 +130,13 @@ final class JournalIndexBlockStore implements IndexBlockStore {
             public void onComplete(int records, @Nullable IOException failure) {
                 if (contents != null) {
                     counters.increment(Counter.INDEX_BLOCK_READS);
+                    clearFailure(block);
                     onRead.accept(contents);
                     return;
                 }
                 IOException cause = requireNonNull(failure == null ? malformed : failure);
                 if (storage.journal().contains(block.position())) { // otherwise the block was released meanwhile
+                    failedPosition = block.position();
                     LogEvent.INDEX_UNREADABLE.log(LOG, failures, storage.loop().nanoTime(),
                             "Failed to read an index block of {}, which lists {} messages. Cause: {}", queue,
                             block.totals().entries(), cause.toString());
@@ -152,9 +155,19 @@ final class JournalIndexBlockStore implements IndexBlockStore {
 
     @Override
     public void release(IndexBlock block) {
+        clearFailure(block);
         counters.decrement(Counter.INDEX_BLOCKS);
         storage.journal().releasePaged(block.position(), block.retainedBytes());
         countChange(block);
+    }
+
+    private void clearFailure(IndexBlock block) {
+        failedPosition = failedPosition == block.position() ? BrokerJournal.NONE : failedPosition;
+    }
+
+    /** Returns whether the block of the last failed read is still needed, and has not been read since. */
+    boolean hasUnreadableBlock() {
+        return failedPosition != BrokerJournal.NONE;
     }
 
     private void countChange(IndexBlock block) {

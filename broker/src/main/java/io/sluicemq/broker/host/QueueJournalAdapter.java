@@ -132,6 +132,11 @@ final class QueueJournalAdapter implements QueueJournal {
     }
 
     @Override
+    public boolean hasUnreadableIndex() {
+        return indexBlocks != null && indexBlocks.hasUnreadableBlock();
+    }
+
+    @Override
     public void discardInSlices(BooleanSupplier removeOne) {
         new SlicedTask(tasks).repeat(removeOne).start();
     }

@@ -58,7 +58,7 @@ public final class BacklogAnalysis {
 
     /** Returns whether the queue holds messages that consumers are meant to remove, or is a stream that is full. */
     public boolean exists() {
-        if (awaitsDeadLetterTarget()) {
+        if (hasUnreadableIndex() || awaitsDeadLetterTarget()) {
             return true;
         } else if (!awaitsConsumers() && !queue.account().hasWaiters() && !queue.facade().disk().isLimited()) {
             return false;
@@ -72,6 +72,10 @@ public final class BacklogAnalysis {
                 && queue.kind().has(QueueKind.Rule.ADDRESS_SETTINGS);
     }
 
+    private boolean hasUnreadableIndex() {
+        return !queue.isRemoved() && queue.journal().hasUnreadableIndex();
+    }
+
     private boolean awaitsConsumers() {
         return queue.kind().has(QueueKind.Rule.AWAITS_CONSUMERS);
     }
@@ -82,7 +86,8 @@ public final class BacklogAnalysis {
     }
 
     public boolean isIncident() {
-        return exists() && (!awaitsConsumers() || awaitsDeadLetterTarget() || isGrowing() || isLooping() || isStuck());
+        return exists() && (hasUnreadableIndex() || !awaitsConsumers() || awaitsDeadLetterTarget() || isGrowing()
+                || isLooping() || isStuck());
     }
 
     /** Returns the cause if the backlog is an incident, and otherwise null. */
@@ -132,7 +137,10 @@ public final class BacklogAnalysis {
     // ---- causes
 
     private @Nullable Finding findCause() {
-        if (!awaitsConsumers()) {
+        if (hasUnreadableIndex()) {
+            return finding(BacklogCause.UNREADABLE_INDEX, "the queue waits at a block of its index that cannot be read",
+                    List.of());
+        } else if (!awaitsConsumers()) {
             return finding(BacklogCause.RETENTION,
                     "the stream has reached a limit before its retention removes messages, and reading frees nothing",
                     List.of());

@@ -12,10 +12,12 @@ import io.sluicemq.broker.queue.checkpoint.QueueSnapshot;
 import io.sluicemq.broker.queue.checkpoint.RecoveredMessages;
 import io.sluicemq.broker.queue.entry.MessageObserver;
 import io.sluicemq.broker.queue.index.IndexBlock;
+import io.sluicemq.broker.queue.index.IndexEntry;
 import io.sluicemq.broker.queue.index.PagedIndex;
 import io.sluicemq.broker.queue.index.ScheduledMessage;
 import io.sluicemq.broker.queue.index.StoredIndex;
 import io.sluicemq.broker.queue.pending.DequeueHandler;
+import io.sluicemq.broker.queue.pending.QueueStore;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.function.BiConsumer;
@@ -174,6 +176,25 @@ public final class QueuePersistence {
         queue.scheduled().findPositions(lowest, highest, candidate, found);
         if (queue.prepared() != null) {
             queue.prepared().findPositions(candidate, found);
+        }
+    }
+
+    /** See {@link QueueStore#keepsSequenceNumbers}. */
+    public boolean keepsSequenceNumbers() {
+        return queue.store().keepsSequenceNumbers();
+    }
+
+    /** Reports the candidates in memory whose sequence numbers last, and those that an XA branch may still roll back. */
+    public void findDetails(LongPredicate candidate, Consumer<IndexEntry> numbered, LongConsumer uncommitted) {
+        if (keepsSequenceNumbers() && queue.ready().findPaged(0) instanceof PagedIndex index) {
+            index.forEachNumbered((sequence, position, portion, headerBytes, bodyBytes, millis, _) -> {
+                if (candidate.test(position)) {
+                    numbered.accept(new IndexEntry(sequence, position, portion, headerBytes, bodyBytes, millis));
+                }
+            });
+        }
+        if (queue.prepared() != null) {
+            queue.prepared().findPositions(candidate, uncommitted);
         }
     }
 

@@ -1,15 +1,12 @@
 package io.sluicemq.broker.recovery;
 
-import static java.util.Objects.requireNonNull;
-
 import io.sluicemq.broker.journal.CommitRecord;
+import io.sluicemq.broker.journal.CopyDescription;
 import io.sluicemq.broker.journal.JournalRecordType;
 import io.sluicemq.broker.journal.QueueUpdateRecord;
 import io.sluicemq.broker.queue.checkpoint.IndexSection;
 import io.sluicemq.broker.queue.checkpoint.RecoveredBlocks;
 import io.sluicemq.broker.queue.index.BlockContents;
-import io.sluicemq.broker.queue.index.IndexBlock;
-import io.sluicemq.broker.queue.index.IndexEntry;
 import io.sluicemq.store.JournalReplayVisitor;
 import io.sluicemq.store.JournalSalvage;
 import java.io.IOException;
@@ -23,53 +20,17 @@ import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Finds the messages of lost index blocks again: the intact records in a block's range of positions that name its queue,
- * that the queue does not hold otherwise, and that no intact record removes. A message whose removal was in a deleted
- * segment is therefore delivered again.
+ * Finds the messages of the index blocks that have no intact mirror: the intact records in a block's range of positions
+ * that name its queue, that the queue does not hold otherwise, and that no intact record removes.
  */
 final class IndexRebuilder implements JournalReplayVisitor, CommitRecord.Visitor {
 
-    /** A lost block, and what became of its messages. */
-    static final class Rebuild {
-        final RecoveredQueue queue;
-        final RecoveredBlocks.LostBlock lost;
-        final List<CommitRecord.Publish> restored = new ArrayList<>();
-        /** The transactional messages for which the journal has no commit. */
-        final List<CommitRecord.Publish> inDoubt = new ArrayList<>();
-        /** The entries that a stream's intact records of offsets have in the range of the block, by position. */
-        private final Map<Long, IndexEntry> offsets = new HashMap<>();
-
-        private long removedLater;
-
-        private Rebuild(RecoveredQueue queue, RecoveredBlocks.LostBlock lost) {
-            this.queue = queue;
-            this.lost = lost;
-        }
-
-        /** Returns whether the offsets of all restored messages are known. Compaction deletes the records that state them. */
-        boolean keepsOffsets() {
-            return restored.stream().allMatch(each -> offsets.containsKey(each.position()));
-        }
-
-        List<IndexEntry> entries() {
-            return keepsOffsets()
-                    ? restored.stream().map(each -> requireNonNull(offsets.get(each.position())))
-                            .sorted(Comparator.comparingLong(IndexEntry::sequence)).toList()
-                    : restored.stream().map(queue.messages()::rebuildEntry).toList();
-        }
-
-        long missing() {
-            return Math.max(0, lost.block().totals().entries() - restored.size() - inDoubt.size() - removedLater);
-        }
-    }
-
-    /** @param order the position before any move */
-    private record Candidate(Rebuild rebuild, long order, CommitRecord.Publish publish, boolean committed) {}
-
-    private record QueueSearch(List<Rebuild> rebuilds, Map<Long, Candidate> candidates) {}
+    /** @param candidates by current position */
+    private record QueueSearch(Map<Integer, RebuiltLevel> levels, Map<Long, RebuiltLevel.Candidate> candidates) {}
 
     private final Map<Long, QueueSearch> byQueue = new TreeMap<>();
     private final Map<Long, Long> moves = new HashMap<>();
+    private final List<Long> queuesOfLastCopy = new ArrayList<>();
     private final long checkpoint;
     private long current;
 
@@ -78,26 +39,29 @@ final class IndexRebuilder implements JournalReplayVisitor, CommitRecord.Visitor
     }
 
     /** @param replayer has replayed the journal, and cannot be used for its messages afterwards */
-    static List<Rebuild> run(JournalSalvage salvage, JournalReplayer replayer) throws IOException {
+    static List<RebuiltLevel> run(JournalSalvage salvage, JournalReplayer replayer) throws IOException {
         IndexRebuilder search = new IndexRebuilder(salvage.checkpointPosition());
         for (RecoveredQueue queue : replayer.queues()) {
-            List<Rebuild> rebuilds =
-                    queue.messages().dropLostBlocks().stream().map(each -> new Rebuild(queue, each)).toList();
-            if (!rebuilds.isEmpty()) {
-                search.byQueue.put(queue.id(), new QueueSearch(rebuilds, new HashMap<>()));
+            for (RecoveredBlocks.LostBlock lost : queue.messages().dropLostBlocks()) {
+                search.byQueue.computeIfAbsent(queue.id(),
+                        _ -> new QueueSearch(new TreeMap<>(), new HashMap<>())).levels
+                        .computeIfAbsent(lost.level(), level -> new RebuiltLevel(queue, level)).add(lost);
             }
         }
         if (!search.byQueue.isEmpty()) {
             salvage.forEachIntactRecord(search);
             replayer.retainLive((_, _) -> {});
         }
+        List<RebuiltLevel> all = new ArrayList<>();
         for (QueueSearch each : search.byQueue.values()) {
-            each.rebuilds.getFirst().queue.messages().forEachPosition(Long.MAX_VALUE, each.candidates::remove);
-            each.candidates.values().stream().sorted(Comparator.comparingLong(Candidate::order))
-                    .forEach(found -> (found.committed ? found.rebuild.restored : found.rebuild.inDoubt)
-                            .add(found.publish));
+            each.levels.values().iterator().next().queue().messages()
+                    .forEachPosition(Long.MAX_VALUE, each.candidates::remove);
+            for (RebuiltLevel level : each.levels.values()) {
+                level.distribute(each.candidates.values().stream().filter(found -> found.level == level).toList());
+                all.add(level);
+            }
         }
-        return search.byQueue.values().stream().flatMap(each -> each.rebuilds.stream()).toList();
+        return all;
     }
 
     @Override
@@ -112,33 +76,33 @@ final class IndexRebuilder implements JournalReplayVisitor, CommitRecord.Visitor
             switch (type) {
                 case JournalRecordType.COMMIT -> CommitRecord.read(payload, this);
                 case JournalRecordType.QUEUE_UPDATE -> QueueUpdateRecord.read(payload, this);
-                case JournalRecordType.STREAM_OFFSETS ->
-                    onOffsets(payload.getLong(), BlockContents.decode(payload, 0).entries());
+                case JournalRecordType.STREAM_OFFSETS -> {
+                    long queueId = payload.getLong();
+                    BlockContents.decode(payload, 0).entries()
+                            .forEach(each -> onOffset(queueId, currentPosition(each.position()), each.sequence()));
+                }
                 default -> moved(position, position, type, payload);
             }
         });
     }
 
     /** An offset tells which block had the message, and proves that it was committed. */
-    private void onOffsets(long queueId, List<IndexEntry> entries) {
-        if (!(byQueue.get(queueId) instanceof QueueSearch search)) {
-            return;
-        }
-        for (Rebuild rebuild : search.rebuilds) {
-            IndexBlock block = rebuild.lost.block();
-            for (IndexEntry each : entries) {
-                if (rebuild.lost.level() != IndexSection.SCHEDULED && block.firstSequence() <= each.sequence()
-                        && each.sequence() <= block.lastSequence()) {
-                    rebuild.offsets.put(each.position(), each);
-                    search.candidates.computeIfPresent(each.position(),
-                            (_, known) -> new Candidate(rebuild, known.order, known.publish, true));
-                }
+    private void onOffset(long queueId, long position, long offset) {
+        if (byQueue.get(queueId) instanceof QueueSearch search
+                && search.candidates.get(position) instanceof RebuiltLevel.Candidate found) {
+            if (search.levels.get(0) instanceof RebuiltLevel level && level.hasOffset(offset)) {
+                found.level = level;
+                found.offset = offset;
+                found.committed = true;
+            } else {
+                search.candidates.remove(position);
             }
         }
     }
 
     @Override
     public void moved(long from, long to, int type, ByteBuffer payload) {
+        queuesOfLastCopy.clear();
         if (type != JournalRecordType.MESSAGE && type != JournalRecordType.BODY) {
             return;
         }
@@ -147,25 +111,44 @@ final class IndexRebuilder implements JournalReplayVisitor, CommitRecord.Visitor
             if (!(byQueue.get(id) instanceof QueueSearch search)) {
                 continue;
             }
-            if (search.candidates.remove(from) instanceof Candidate known) {
-                search.candidates.put(to, new Candidate(known.rebuild, known.order, publish, known.committed));
-            } else if (blockOf(search, from, to, publish) instanceof Rebuild rebuild) {
-                search.candidates.put(to, new Candidate(rebuild, from, publish, type == JournalRecordType.MESSAGE));
+            RebuiltLevel.Candidate found = search.candidates.remove(from);
+            if (found == null && levelOf(search, from, to, publish) instanceof RebuiltLevel level) {
+                found = new RebuiltLevel.Candidate(level, from, publish, type == JournalRecordType.MESSAGE);
             }
-            if (from != to && search.candidates.containsKey(to)) {
-                moves.put(from, to);
+            if (found != null) {
+                found.moveTo(publish);
+                search.candidates.put(to, found);
+                queuesOfLastCopy.add(id);
+                if (from != to) {
+                    moves.put(from, to);
+                }
             }
         }
     }
 
-    /** Ranges may overlap. The one that starts last is the most likely. */
-    private static @Nullable Rebuild blockOf(QueueSearch search, long from, long to,
+    @Override
+    public void described(long copy, long origin, ByteBuffer description) {
+        JournalReplayer.decode(copy, () -> {
+            CopyDescription stated = CopyDescription.decode(description);
+            for (long id : queuesOfLastCopy) {
+                if (byQueue.get(id) instanceof QueueSearch search
+                        && search.candidates.get(copy) instanceof RebuiltLevel.Candidate found) {
+                    found.origin = Math.min(found.origin, origin);
+                    found.originIsCertain = true;
+                    found.committed |= stated.committed();
+                }
+            }
+            stated.offsets().forEach((queueId, offset) -> onOffset(queueId, copy, offset));
+        });
+    }
+
+    /** A message with a delivery time is more likely to be still scheduled. */
+    private static @Nullable RebuiltLevel levelOf(QueueSearch search, long from, long to,
             CommitRecord.@Nullable Publish publish) {
-        return search.rebuilds.stream()
-                .filter(each -> each.lost.block().overlaps(from, from) || each.lost.block().overlaps(to, to))
-                .filter(each -> publish == null || each.queue.messages().mayBeInLevel(each.lost.level(), publish))
-                .max(Comparator.comparing((Rebuild each) -> each.lost.level() == IndexSection.SCHEDULED)
-                        .thenComparingLong(each -> each.lost.block().minPosition()))
+        return search.levels.values().stream()
+                .filter(each -> each.covers(from) || each.covers(to))
+                .filter(each -> publish == null || each.queue().messages().mayBeInLevel(each.level(), publish))
+                .max(Comparator.comparing(each -> each.level() == IndexSection.SCHEDULED))
                 .orElse(null);
     }
 
@@ -176,9 +159,9 @@ final class IndexRebuilder implements JournalReplayVisitor, CommitRecord.Visitor
     @Override
     public void published(CommitRecord.Publish publish) {
         for (long id : publish.queueIds()) {
-            if (byQueue.get(id) instanceof QueueSearch search) {
-                search.candidates.computeIfPresent(currentPosition(publish.position()),
-                        (_, known) -> new Candidate(known.rebuild, known.order, known.publish, true));
+            if (byQueue.get(id) instanceof QueueSearch search && search.candidates
+                    .get(currentPosition(publish.position())) instanceof RebuiltLevel.Candidate found) {
+                found.committed = true;
             }
         }
     }
@@ -186,9 +169,10 @@ final class IndexRebuilder implements JournalReplayVisitor, CommitRecord.Visitor
     @Override
     public void removed(long queueId, long position) {
         if (byQueue.get(queueId) instanceof QueueSearch search) {
-            search.candidates.remove(currentPosition(position));
-            if (current >= checkpoint && blockOf(search, position, position, null) instanceof Rebuild rebuild) {
-                rebuild.removedLater++;
+            RebuiltLevel.Candidate found = search.candidates.remove(currentPosition(position));
+            RebuiltLevel level = found != null ? found.level : levelOf(search, position, position, null);
+            if (current >= checkpoint && level != null) {
+                level.onRemovedAfterCheckpoint();
             }
         }
     }

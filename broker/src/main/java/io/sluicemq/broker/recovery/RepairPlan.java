@@ -42,9 +42,7 @@ public final class RepairPlan {
     private long kept;
     private long lost;
     /** The index blocks that have been rebuilt, by queue id. */
-    private final Map<Long, List<RebuiltBlock>> rebuilt = new HashMap<>();
-
-    private record RebuiltBlock(IndexBlock block, long restored, long missing) {}
+    private final Map<Long, List<RebuiltLevel>> rebuilt = new HashMap<>();
 
     private RepairPlan(JournalSalvage salvage, Supplier<JournalReplayer> replayers) {
         this.replayers = replayers;
@@ -99,19 +97,25 @@ public final class RepairPlan {
         JournalReplayer replayer = replayers.get();
         salvage.replay(chunks, replayer);
         long nextQueueId = replayer.highestQueueId() + 1;
-        for (IndexRebuilder.Rebuild each : IndexRebuilder.run(salvage, replayer)) {
-            RecoveredQueue queue = each.queue;
-            IndexBlock block = each.lost.block();
-            new IndexSection(queue.id(), each.lost.level(), 0, block.position(),
-                    new BlockContents(List.of(), List.of()))
-                    .encodeWith(each.entries(), chunks::add);
-            if (each.lost.level() != IndexSection.SCHEDULED && !each.keepsOffsets()) {
-                findings.addAll(queue.messages().findingsOfRenumbering(block, nameOf(queue)));
+        for (RebuiltLevel each : IndexRebuilder.run(salvage, replayer)) {
+            RecoveredQueue queue = each.queue();
+            for (IndexBlock block : each.blocks()) {
+                new IndexSection(queue.id(), each.level(), 0, block.position(), new BlockContents(List.of(), List.of()))
+                        .encodeWith(each.takeEntries(block), chunks::add);
+                if (each.derivesOffsets(block)) {
+                    findings.add("RENUMBERED the offsets " + block.firstSequence() + " to " + block.lastSequence()
+                            + " of " + nameOf(queue) + " in the order of the journal");
+                }
             }
-            rebuilt.computeIfAbsent(queue.id(), _ -> new ArrayList<>())
-                    .add(new RebuiltBlock(block, each.restored.size(), each.missing()));
-            if (!each.inDoubt.isEmpty()) {
-                commit(placeInDoubt(queue.host(), nextQueueId++, each.inDoubt), new QueueUpdateRecord());
+            rebuilt.computeIfAbsent(queue.id(), _ -> new ArrayList<>()).add(each);
+            if (each.surplus() > 0) {
+                // Nothing tells which messages they are, so all up to the last one count as redelivered.
+                QueueUpdateRecord delivered = new QueueUpdateRecord();
+                delivered.delivered(queue.id(), each.lastPosition());
+                commit(List.of(), delivered);
+            }
+            if (!each.inDoubt().isEmpty()) {
+                commit(placeInDoubt(queue.host(), nextQueueId++, each.inDoubt()), new QueueUpdateRecord());
             }
         }
     }
@@ -188,17 +192,16 @@ public final class RepairPlan {
         long count = lostPositions.getCount();
         long intact = queue.messages().size() - count;
         kept += intact;
-        if (rebuilt.get(queue.id()) instanceof List<RebuiltBlock> blocks) {
-            findings.add(
-                    "REBUILT " + CountFormat.format(blocks.size(), "index block") + " of " + nameOf(queue) + " with "
-                            + CountFormat.format(blocks.stream().mapToLong(RebuiltBlock::restored).sum(), "message")
-                            + "; acknowledged ones may be delivered again");
-            for (RebuiltBlock each : blocks) {
-                if (each.missing > 0) {
-                    count += each.missing;
-                    lostPositions.accept(each.block.minPosition());
-                    lostPositions.accept(each.block.maxPosition());
-                }
+        for (RebuiltLevel each : rebuilt.getOrDefault(queue.id(), List.of())) {
+            findings.add("REBUILT " + CountFormat.format(each.blocks().size(), "index block") + " of " + nameOf(queue)
+                    + " with " + CountFormat.format(each.restored(), "message") + (each.surplus() == 0
+                            ? ""
+                            : "; " + each.surplus()
+                                    + " of them may have been acknowledged, so all count as redelivered"));
+            count += each.missing();
+            for (IndexBlock block : each.missing() == 0 ? List.<IndexBlock>of() : each.blocks()) {
+                lostPositions.accept(block.minPosition());
+                lostPositions.accept(block.maxPosition());
             }
         }
         reportLost(queue, count, lostPositions.getMin(), lostPositions.getMax());

@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.admin.AdminCaller;
+import io.sluicemq.api.admin.BacklogCause;
 import io.sluicemq.api.admin.Counter;
 import io.sluicemq.api.admin.MessageAction;
 import io.sluicemq.api.admin.MessageAdmin;
@@ -205,6 +206,7 @@ class IndexBlockTest {
 
         TestConsumer consumer = drain("q");
         assertThat(consumer.texts()).hasSizeLessThan(COUNT);
+        assertThat(broker.queue("q").backlog().incident()).isEqualTo(BacklogCause.UNREADABLE_INDEX);
 
         JournalDamage.flipRecord(broker.disk, position);
         pass(6000);

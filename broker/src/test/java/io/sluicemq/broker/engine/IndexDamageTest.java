@@ -8,6 +8,7 @@ import io.sluicemq.api.admin.Counter;
 import io.sluicemq.api.consumer.ConsumerSpec;
 import io.sluicemq.api.consumer.Delivery;
 import io.sluicemq.api.message.Message;
+import io.sluicemq.api.message.MessageFilter;
 import io.sluicemq.api.session.XaId;
 import io.sluicemq.api.session.XaSession;
 import io.sluicemq.broker.engine.JournaledTestBroker.Setup;
@@ -28,6 +29,7 @@ import java.util.Map;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
@@ -147,6 +149,11 @@ class IndexDamageTest {
     }
 
     private void assertUnchanged() {
+        assertThat(assertReadyUnchangedAndDrainScheduled())
+                .isEqualTo(numbers(Comparator.comparingInt(IndexDamageTest::delayOf)));
+    }
+
+    private List<String> assertReadyUnchangedAndDrainScheduled() {
         List<String> ascending = numbers(Comparator.naturalOrder());
         for (String queue : List.of("classic", "committed", "last-value")) {
             assertThat(drain(client, queue)).as(queue).noneMatch(Delivery::redelivered).map(TestBroker::text)
@@ -160,8 +167,7 @@ class IndexDamageTest {
                 .isEqualTo(ascending);
         assertThat(client.depth("scheduled")).isZero();
         pass(2 * HOUR_MILLIS);
-        assertThat(drain(client, "scheduled")).map(TestBroker::text)
-                .isEqualTo(numbers(Comparator.comparingInt(IndexDamageTest::delayOf)));
+        return drain(client, "scheduled").stream().map(TestBroker::text).toList();
     }
 
     @ParameterizedTest
@@ -189,6 +195,69 @@ class IndexDamageTest {
         assertThat(sizes()).isEqualTo(sizes);
         assertUnchanged();
         assertThat(broker.counters().get(Counter.INDEX_BLOCKS_RESTORED) > 0).isEqualTo(finder != Finder.REPAIR);
+    }
+
+    /** The second compaction moves only the older half, so that the positions no longer tell the order. */
+    @Test
+    void shouldRebuildEveryBlockFromTheCopiesIfItsMirrorIsCorruptToo() throws IOException {
+        fill();
+        purgeAndCompact("second");
+        broker.checkpoint();
+        broker.store.close();
+        Map<String, Long> sizes = sizes();
+        JournalDamage.flipAll(broker.disk, JournalRecordType.INDEX_BLOCK, JournalDamage.MIRROR);
+
+        List<String> findings = JournalDamage.repair(broker.disk, directory);
+        use(broker.crashAndReopen());
+
+        assertThat(findings).filteredOn(each -> !each.startsWith("CORRUPT") && !each.startsWith("UNCERTAIN"))
+                .allMatch(each -> each.matches("REBUILT .* messages")).hasSizeGreaterThanOrEqualTo(8);
+        assertThat(sizes()).isEqualTo(sizes);
+        // Among equal due times, the rebuilt messages follow the others.
+        assertThat(assertReadyUnchangedAndDrainScheduled()).hasSize(COUNT).doesNotHaveDuplicates()
+                .map(text -> delayOf(Integer.parseInt(text))).isSorted();
+    }
+
+    @Test
+    void shouldReportTheAcknowledgedMessagesThatARepairBringsBack() throws IOException {
+        use(JournaledTestBroker.open(SETUP.withFilters(OddNumbers::new)));
+        for (String queue : List.of("q", "kept")) {
+            client.declaresDurable(queue, Map.of());
+            client.binds("amq.fanout", queue);
+        }
+        numbers(Comparator.naturalOrder()).forEach(text -> client.publishes(persistent("amq.fanout", "", text)));
+        client.declaresDurable("first", Map.of());
+        client.publishes(persistent("first", "x".repeat(30_000))); // the acknowledgements get a segment of their own
+        use(broker.stopAndReopen());
+        TestConsumer odd = client.consumes(new ConsumerSpec("q", "tag", false, false, false, 0,
+                ConsumerSpec.CreditMode.NONE, 0, false, new OddNumbers(""), Map.of()));
+        client.settlesAll(List.copyOf(odd.deliveries), Delivery.Outcome.ACCEPTED).result();
+        assertThat(odd.deliveries).hasSize(COUNT / 2);
+        client.closes();
+        use(broker);
+        IntStream.range(0, 40).forEach(_ -> client.publishes(persistent("first", "x".repeat(5000))));
+        purgeAndCompact("first");
+        broker.checkpoint();
+        broker.store.close();
+        JournalDamage.flipAll(broker.disk, JournalRecordType.INDEX_BLOCK, JournalDamage.MIRROR);
+
+        List<String> findings = JournalDamage.repair(broker.disk, directory);
+        use(broker.crashAndReopen());
+
+        List<Delivery> all = drain(client, "q");
+        assertThat(all.stream().map(TestBroker::text).filter(text -> Integer.parseInt(text) % 2 == 0))
+                .containsExactlyInAnyOrderElementsOf(IntStream.range(0, COUNT / 2).mapToObj(i -> "" + 2 * i).toList());
+        assertThat(all).filteredOn(each -> Integer.parseInt(TestBroker.text(each)) % 2 == 1).isNotEmpty()
+                .allMatch(Delivery::redelivered);
+        assertThat(findings)
+                .anyMatch(each -> each.contains("'q'") && each.contains("; " + (all.size() - COUNT / 2) + " of them"));
+    }
+
+    private record OddNumbers(String text) implements MessageFilter {
+        @Override
+        public boolean matches(Message message) {
+            return message.body()[message.body().length - 1] % 2 == 1;
+        }
     }
 
     @ParameterizedTest

@@ -115,6 +115,11 @@ final class JournaledTestBroker extends TestBroker {
         }
     }
 
+    /** Starts another broker with this one's setup and time. */
+    JournaledTestBroker openOn(SimulatedDisk other) {
+        return open(setup, other, loops);
+    }
+
     /** Simulates a power failure, losing unsynced data, and restarts. */
     JournaledTestBroker crashAndReopen() {
         return crashAndReopen(new SplittableRandom(1), Loss.ALL);

@@ -4,7 +4,6 @@ import io.sluicemq.api.topology.QueueKind;
 import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
 import io.sluicemq.broker.queue.checkpoint.RecoveredMessages;
 import io.sluicemq.broker.queue.entry.QueueEntry;
-import io.sluicemq.broker.queue.index.IndexBlock;
 import io.sluicemq.broker.queue.index.IndexEntry;
 import io.sluicemq.broker.settings.options.QueueOptions;
 import java.util.LinkedHashMap;
@@ -82,15 +81,13 @@ final class RecoveredStream extends RecoveredMessages {
     }
 
     @Override
-    protected long keptNumbersEnd(int level) {
-        return recordedOffsetsEnd;
+    public boolean keepsSequenceNumbers() {
+        return true;
     }
 
     @Override
-    public List<String> findingsOfRenumbering(IndexBlock block, String queue) {
-        return List
-                .of("RENUMBERED the offsets " + block.firstSequence() + " to " + block.lastSequence() + " of " + queue
-                        + " in the order of the journal");
+    protected long keptNumbersEnd(int level) {
+        return recordedOffsetsEnd;
     }
 
     /** No client has seen the offsets of the broker's own streams. */

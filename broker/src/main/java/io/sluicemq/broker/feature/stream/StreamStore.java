@@ -239,6 +239,11 @@ final class StreamStore implements QueueStore {
     }
 
     @Override
+    public boolean keepsSequenceNumbers() {
+        return true;
+    }
+
+    @Override
     public void addTo(QueueSnapshot snapshot) {
         snapshot.keepSequenceNumbers(messages.nextOffset());
     }

@@ -31,12 +31,16 @@ public final class RecoveredBlocks {
 
         void onLoaded(int level, List<IndexEntry> entries);
 
-        /** Receives the entries that replace a corrupt block. Only those of a stream can have sequence numbers. */
+        /** Receives the entries that replace a corrupt block. They may lack sequence numbers. */
         void onRebuilt(int level, IndexBlock block, List<IndexEntry> entries);
     }
 
-    /** A block that is missing or corrupt. The level is that of its {@link IndexSection}. */
-    public record LostBlock(int level, IndexBlock block) {}
+    /**
+     * A block that is missing or corrupt. The level is that of its {@link IndexSection}.
+     *
+     * @param previousSequence the last sequence number of the preceding block, or -1
+     */
+    public record LostBlock(int level, IndexBlock block, long previousSequence) {}
 
     private final Map<Integer, List<IndexBlock>> byLevel = new TreeMap<>();
     private final Map<Long, List<IndexEntry>> rebuilt = new HashMap<>(0);
@@ -129,18 +133,21 @@ public final class RecoveredBlocks {
         List<LostBlock> lost = new ArrayList<>();
         byLevel.forEach((level, blocks) -> {
             ArrayDeque<IndexBlock> unread = new ArrayDeque<>(blocks);
+            long previous = -1;
             while (proceed.getAsBoolean() && unread.poll() instanceof IndexBlock block) {
                 try {
                     if (!rebuilt.containsKey(block.position())) {
                         BlockContents contents = read(block);
                         contents.blocks().reversed().forEach(unread::addFirst);
                         contents.entries().forEach(action);
+                        previous = block.isDirectory() ? previous : block.lastSequence();
                     }
                 } catch (UncheckedIOException e) {
                     if (!(e.getCause() instanceof CorruptJournalException)) {
                         throw e;
                     }
-                    lost.add(new LostBlock(level, block));
+                    lost.add(new LostBlock(level, block, previous));
+                    previous = block.lastSequence();
                 }
             }
         });

@@ -113,6 +113,11 @@ public class RecoveredMessages {
         return Set.of();
     }
 
+    /** Returns whether clients see the sequence numbers, so that a repair must restore them. */
+    public boolean keepsSequenceNumbers() {
+        return false;
+    }
+
     /** Returns the end of the sequence numbers that recovery must not change. Only they order entries among blocks. */
     protected long keptNumbersEnd(int level) {
         return blocks(level).isEmpty() ? 0 : levels[level].nextSequence();
@@ -123,11 +128,6 @@ public class RecoveredMessages {
      * if a repair has replaced its lost declaration, and does not need it.
      */
     public void onNumbered(List<IndexEntry> entries) {}
-
-    /** Returns what a repair must report if the messages of a lost index block get new sequence numbers. */
-    public List<String> findingsOfRenumbering(IndexBlock block, String queue) {
-        return List.of();
-    }
 
     /** Returns what a repair must report if records are missing from the journal. */
     public List<String> findingsOfGap(String queue) {
@@ -321,7 +321,7 @@ public class RecoveredMessages {
         }, live);
     }
 
-    /** Gives entries the free sequence numbers of a block and, if those are too few, new ones. */
+    /** Numbers the entries that the repair of an earlier release has left unnumbered. */
     private static List<IndexEntry> number(List<IndexEntry> entries, IndexBlock block, PagedIndex index) {
         List<IndexEntry> numbered = new ArrayList<>();
         long sequence = block.firstSequence();

@@ -38,6 +38,9 @@ public interface QueueJournal {
 
     IndexBlockStore indexBlocks();
 
+    /** Returns whether the queue waits at an index block of which no copy can be read. */
+    boolean hasUnreadableIndex();
+
     /** Records the queue's deletion with priority if that frees space in a full journal, and returns whether it did. */
     boolean tryDeleteFromFullJournal();
 

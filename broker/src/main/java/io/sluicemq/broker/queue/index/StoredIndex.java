@@ -9,7 +9,7 @@ import java.util.Collections;
 import java.util.Comparator;
 import java.util.List;
 import java.util.function.BiPredicate;
-import java.util.function.LongConsumer;
+import java.util.function.Consumer;
 import java.util.function.LongPredicate;
 import java.util.function.LongUnaryOperator;
 import java.util.function.Predicate;
@@ -304,12 +304,12 @@ public abstract class StoredIndex {
      * Reports the stored messages among the candidates, whose positions are in {@code [lowest, highest]}. Blocks among the
      * candidates are not copied, but loaded and released. The listener may run at once.
      */
-    public final void findPositions(
-            long lowest, long highest, LongPredicate candidate, LongConsumer found, ResultListener listener) {
+    public final void findEntries(
+            long lowest, long highest, LongPredicate candidate, Consumer<IndexEntry> found, ResultListener listener) {
         Predicate<IndexBlock> isCandidate = block -> candidate.test(block.position());
         releaseLoaded(isCandidate);
         new Search(block -> block.overlaps(lowest, highest) || isCandidate.test(block), (block, contents) -> {
-            contents.entries().stream().mapToLong(IndexEntry::position).filter(candidate).forEach(found);
+            contents.entries().stream().filter(each -> candidate.test(each.position())).forEach(found);
             return isCandidate.test(block);
         }, listener).next();
     }

@@ -135,6 +135,11 @@ public interface QueueStore {
 
     // ---- checkpoints, recovery and reports
 
+    /** Returns whether clients see the sequence numbers of the lowest level, which therefore never change. */
+    default boolean keepsSequenceNumbers() {
+        return false;
+    }
+
     /** Completes the queue's part of a checkpoint. */
     default void addTo(QueueSnapshot snapshot) {}
 

@@ -1,0 +1,258 @@
+package io.sluicemq.broker.recovery;
+
+import io.sluicemq.broker.journal.CommitRecord;
+import io.sluicemq.broker.queue.checkpoint.IndexSection;
+import io.sluicemq.broker.queue.checkpoint.RecoveredBlocks;
+import io.sluicemq.broker.queue.index.IndexBlock;
+import io.sluicemq.broker.queue.index.IndexEntry;
+import io.sluicemq.broker.queue.index.PagedIndex;
+import java.util.ArrayDeque;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.HashMap;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.SequencedMap;
+import java.util.TreeMap;
+import java.util.stream.LongStream;
+
+/**
+ * The lost index blocks of one level of a queue, and the messages that take their places. Compaction makes the ranges of
+ * their positions overlap, so the blocks are filled together, by the order of the messages and the totals of the blocks.
+ */
+final class RebuiltLevel {
+
+    private static final long NO_OFFSET = -1;
+
+    /** A message that one of the blocks may have listed. The {@link IndexRebuilder} completes it. */
+    static final class Candidate {
+        RebuiltLevel level;
+        /** The earliest known position. An earlier release did not carry it from copy to copy. */
+        long origin;
+        boolean originIsCertain;
+        boolean committed;
+        long offset = NO_OFFSET;
+        private CommitRecord.Publish message;
+        private long[] positions;
+
+        Candidate(RebuiltLevel level, long origin, CommitRecord.Publish message, boolean committed) {
+            this.level = level;
+            this.origin = origin;
+            this.originIsCertain = origin == message.position();
+            this.message = message;
+            this.committed = committed;
+            this.positions = new long[] {origin};
+        }
+
+        void moveTo(CommitRecord.Publish copy) {
+            message = copy;
+            positions = LongStream.concat(LongStream.of(positions), LongStream.of(copy.position())).toArray();
+        }
+
+        private boolean mayBeIn(IndexBlock block) {
+            return offset != NO_OFFSET
+                    ? spans(block, offset)
+                    : LongStream.of(positions).anyMatch(each -> block.overlaps(each, each));
+        }
+
+        private long readyMillis() {
+            return Math.max(message.publishedMillis(), message.notBeforeMillis());
+        }
+    }
+
+    private final RecoveredQueue queue;
+    private final int level;
+
+    /** In the order of the queue. */
+    private final SequencedMap<IndexBlock, ArrayDeque<Candidate>> blocks = new LinkedHashMap<>();
+
+    private final List<CommitRecord.Publish> inDoubt = new ArrayList<>();
+    private final Map<IndexBlock, Long> previousSequences = new HashMap<>();
+    private final PagedIndex inMemory;
+    private long nextSequence;
+    private long removedLater;
+
+    RebuiltLevel(RecoveredQueue queue, int level) {
+        this.queue = queue;
+        this.level = level;
+        this.inMemory = level != IndexSection.SCHEDULED && queue.messages().level(level) instanceof PagedIndex index
+                ? index
+                : new PagedIndex();
+        this.nextSequence = inMemory.nextSequence();
+    }
+
+    RecoveredQueue queue() {
+        return queue;
+    }
+
+    /** The level of an {@link IndexSection}. */
+    int level() {
+        return level;
+    }
+
+    List<IndexBlock> blocks() {
+        return List.copyOf(blocks.keySet());
+    }
+
+    void add(RecoveredBlocks.LostBlock lost) {
+        blocks.put(lost.block(), new ArrayDeque<>());
+        previousSequences.put(lost.block(), lost.previousSequence());
+    }
+
+    /** Returns, from the last, the unused sequence numbers of a block and of the gap before it. */
+    private LongStream freeSequences(IndexBlock block) {
+        long previous = previousSequences.getOrDefault(block, -1L);
+        return LongStream.iterate(block.lastSequence(),
+                each -> each > previous, each -> each - 1)
+                .filter(each -> !inMemory.contains(each));
+    }
+
+    boolean covers(long position) {
+        return blocks.keySet().stream().anyMatch(each -> each.overlaps(position, position));
+    }
+
+    boolean hasOffset(long offset) {
+        return blocks.keySet().stream().anyMatch(each -> spans(each, offset));
+    }
+
+    private static boolean spans(IndexBlock block, long sequence) {
+        return block.firstSequence() <= sequence && sequence <= block.lastSequence();
+    }
+
+    void onRemovedAfterCheckpoint() {
+        removedLater++;
+    }
+
+    private long listed() {
+        return blocks.keySet().stream().mapToLong(each -> each.totals().entries()).sum();
+    }
+
+    private boolean hasOffsets() {
+        return level != IndexSection.SCHEDULED && queue.messages().keepsSequenceNumbers();
+    }
+
+    void distribute(List<Candidate> found) {
+        // Blocks list only committed messages, so the totals can stand in for the commits of deleted segments.
+        boolean allListed = found.size() + removedLater == listed();
+        Comparator<Candidate> order = Comparator.comparingLong(each -> each.origin);
+        if (found.stream().anyMatch(each -> !each.originIsCertain || each.message.notBeforeMillis() != 0)) {
+            order = Comparator.comparingLong(Candidate::readyMillis).thenComparing(order);
+        }
+        // Messages leave from the head, so the newest are the surest to belong here. Offsets are surer still.
+        List<Candidate> sorted = found.stream()
+                .sorted(Comparator.comparing((Candidate each) -> each.offset != NO_OFFSET).thenComparing(order))
+                .toList();
+        // Removed messages that have come back take the sequence numbers that they had left unused.
+        boolean fillsGaps = level != IndexSection.SCHEDULED && !hasOffsets()
+                && found.stream().filter(each -> each.committed).count() + removedLater > listed();
+        Map<IndexBlock, Long> capacities = new HashMap<>();
+        blocks.keySet().forEach(block -> capacities.put(block,
+                fillsGaps ? freeSequences(block).limit(found.size()).count() : block.totals().entries()));
+        for (Candidate each : sorted.reversed()) {
+            if (each.committed || allListed) {
+                place(each, capacities);
+            } else {
+                inDoubt.add(each.message);
+            }
+        }
+    }
+
+    private void place(Candidate message, Map<IndexBlock, Long> capacities) {
+        if (level == IndexSection.SCHEDULED) { // recovery sorts them by due time, and then by this order
+            blocks.firstEntry().getValue().addFirst(message);
+            return;
+        }
+        ArrayDeque<Candidate> target = null;
+        for (Map.Entry<IndexBlock, ArrayDeque<Candidate>> each : blocks.reversed().entrySet()) {
+            if (message.mayBeIn(each.getKey())) {
+                target = each.getValue();
+                if (target.size() < capacities.getOrDefault(each.getKey(), 0L)) {
+                    target.addFirst(message);
+                    return;
+                }
+            }
+        }
+        // A stream has no gaps, so a message beyond its offsets is one that retention has removed.
+        if (target != null && !hasOffsets()) {
+            target.addFirst(message);
+        }
+    }
+
+    private ArrayDeque<Candidate> messagesOf(IndexBlock block) {
+        return blocks.getOrDefault(block, new ArrayDeque<>());
+    }
+
+    /** Returns the entries that replace a block. Call once. */
+    List<IndexEntry> takeEntries(IndexBlock block) {
+        if (hasOffsets()) {
+            return withOffsets(block);
+        }
+        List<IndexEntry> entries =
+                messagesOf(block).stream().map(each -> queue.messages().rebuildEntry(each.message)).toList();
+        if (level == IndexSection.SCHEDULED) {
+            return entries;
+        }
+        // If the numbers are too few, the oldest messages have probably been removed, and go to the end of the queue.
+        long[] free = freeSequences(block).limit(entries.size()).sorted().toArray();
+        List<IndexEntry> numbered = new ArrayList<>();
+        for (int i = 0; i < entries.size(); i++) {
+            IndexEntry each = entries.get((i + entries.size() - free.length) % entries.size());
+            numbered.add(numbered(each, i < free.length ? free[i] : nextSequence++, each.expiresAtMillis()));
+        }
+        return numbered;
+    }
+
+    private static IndexEntry numbered(IndexEntry entry, long sequence, long millis) {
+        return new IndexEntry(sequence, entry.location(), entry.portion(), entry.headerBytes(), entry.bodyBytes(),
+                millis);
+    }
+
+    private List<IndexEntry> withOffsets(IndexBlock block) {
+        Map<Long, Candidate> byOffset = new TreeMap<>();
+        messagesOf(block).stream().filter(each -> each.offset != NO_OFFSET)
+                .forEach(each -> byOffset.put(each.offset, each));
+        long free = block.firstSequence();
+        for (Candidate each : messagesOf(block)) {
+            while (each.offset == NO_OFFSET && byOffset.putIfAbsent(free, each) != null) {
+                free++;
+            }
+        }
+        List<IndexEntry> entries = new ArrayList<>();
+        long millis = block.earliestMillis();
+        for (Map.Entry<Long, Candidate> each : byOffset.entrySet()) {
+            IndexEntry entry = queue.messages().rebuildEntry(each.getValue().message);
+            millis = Math.clamp(entry.expiresAtMillis(), millis, block.latestMillis());
+            entries.add(numbered(entry, each.getKey(), millis));
+        }
+        return entries;
+    }
+
+    /** Returns whether a stream's block has a message whose offset no intact record states. */
+    boolean derivesOffsets(IndexBlock block) {
+        return hasOffsets() && messagesOf(block).stream().anyMatch(each -> each.offset == NO_OFFSET);
+    }
+
+    long restored() {
+        return blocks.values().stream().mapToLong(ArrayDeque::size).sum();
+    }
+
+    long lastPosition() {
+        return blocks.values().stream().flatMap(ArrayDeque::stream).mapToLong(each -> each.message.position()).max()
+                .orElse(0);
+    }
+
+    /** The transactional messages for which nothing proves a commit, oldest first. */
+    List<CommitRecord.Publish> inDoubt() {
+        return inDoubt.reversed();
+    }
+
+    long missing() {
+        return Math.max(0, listed() - restored() - inDoubt.size() - removedLater);
+    }
+
+    /** Returns how many of the restored messages may have been removed by a record in a deleted segment. */
+    long surplus() {
+        return Math.clamp(restored() + removedLater - listed(), 0, restored());
+    }
+}
