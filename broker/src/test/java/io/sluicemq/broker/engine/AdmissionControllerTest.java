@@ -487,4 +487,48 @@ class AdmissionControllerTest {
 
         assertEvents(IntStream.range(0, 600).mapToObj(i -> i + " -> [a]").toArray(String[]::new));
     }
+
+    @Test
+    void shouldYieldTheLoopAfterAWideFanOut() {
+        Request first = new Request("0", "a").lacking(Condition.ROUTE).submit();
+        String[] queues = IntStream.range(0, 9).mapToObj(i -> i == 0 ? "a" : client.declares("q" + i, Map.of()))
+                .toArray(String[]::new);
+        client.does(() -> IntStream.range(0, 300).forEach(_ -> line.submit(new Request("n", queues), producer)));
+        events.clear();
+        first.unmet.clear();
+
+        client.does(() -> {
+            first.done.run();
+            assertThat(events).hasSize(1 + 2048 / 8 + 1);
+        });
+
+        assertThat(events).hasSize(301);
+    }
+
+    @Test
+    void shouldMoveBetweenTheGatesOfItsQueuesWithoutKeepingCapacity() {
+        configure(blocks("a", 1), blocks("b", 1));
+        fill("a", 1);
+        fill("b", 1);
+        Request request = new Request("1", "a", "b").submit();
+
+        for (int round = 1; round <= 64; round++) {
+            String waited = round % 2 == 1 ? "a" : "b";
+            String other = round % 2 == 1 ? "b" : "a";
+            assertWaits(request, WaitReason.FULL_ADDRESS, "capacity in '" + waited + "' (max-size-messages 1)");
+            assertThat(broker.queue(waited).account().hasWaiters()).isTrue();
+            free(waited, 1);
+            assertThat(used(waited)).isZero();
+            assertThat(broker.queue(other).account().hasWaiters()).as("at a gate, and not backing off")
+                    .isEqualTo(round < 64);
+            client.does(() -> broker.queue(waited).account().overdraw(SIZE, 1));
+        }
+        free("a", 1);
+        free("b", 1);
+        assertEvents();
+
+        broker.advanceMillis(5);
+
+        assertEvents("1 -> [a, b]");
+    }
 }

@@ -4,31 +4,41 @@ import static io.sluicemq.broker.settings.AddressConfigKeys.ADDRESS_FULL_POLICY;
 import static io.sluicemq.broker.settings.AddressConfigKeys.MAX_SIZE_MESSAGES;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.Completion;
 import io.sluicemq.api.admin.Counter;
 import io.sluicemq.api.message.DuplicateId;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.message.MessageProperties;
+import io.sluicemq.api.producer.BlockedReason;
+import io.sluicemq.api.producer.ClientProducer;
 import io.sluicemq.api.producer.PendingPublishResult;
+import io.sluicemq.api.producer.Producer;
+import io.sluicemq.api.producer.UncooperativeProducerAction;
 import io.sluicemq.api.producer.Wait;
 import io.sluicemq.api.producer.WaitReason;
 import io.sluicemq.broker.engine.JournaledTestBroker.Setup;
 import io.sluicemq.broker.engine.TestBroker.TestClient;
 import io.sluicemq.broker.eventloop.RoutingResult;
+import io.sluicemq.broker.flow.publish.PublishBarrier;
 import io.sluicemq.broker.flow.publish.SessionFlow;
+import io.sluicemq.broker.queue.Queue;
 import io.sluicemq.broker.routing.matching.SlicedEvaluation;
 import io.sluicemq.broker.session.ServerSession;
 import io.sluicemq.broker.settings.AddressFullPolicy;
 import io.sluicemq.broker.settings.AddressRule;
 import io.sluicemq.broker.settings.AddressSettings;
+import io.sluicemq.broker.settings.DeferralQueue;
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.stream.IntStream;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** What a publish is charged while it waits, and what {@code why} says about it. */
@@ -301,5 +311,130 @@ class WaitingPublishTest {
         limit(10);
         broker.advanceMillis(100);
         assertThat(client.consumes("q", 0).texts()).containsExactly("first", "1", "2", "3");
+    }
+
+    @Test
+    void shouldOverdrawAFullDeferralQueueAfterAQuarterOfTheDelay() {
+        fill("q");
+        client.does(() -> client.producers().deferBlockedPublishes(Duration.ofMillis(100)));
+        send("q", "1");
+        broker.advanceMillis(105);
+        Queue deferred = broker.queue(DeferralQueue.nameFor(TestBroker.persistent("", "q", "")));
+        client.does(() -> deferred.account().overdraw(DeferralQueue.LIMITS.maxBytes(), 1));
+        send("q", "2");
+        send("q", "3");
+        broker.advanceMillis(20);
+        assertThat(confirms).containsExactly("1");
+
+        broker.advanceMillis(10);
+
+        assertThat(confirms).containsExactly("1", "2", "3");
+    }
+
+    @ParameterizedTest
+    @CsvSource({"q,true", "'',false"})
+    void shouldDeferBehindABarrierOnlyIfThatNamesAnAddress(String address, boolean deferred) {
+        fill("q");
+        List<String> closed = new ArrayList<>();
+        client.does(() -> flow.publisher().setBarrier(new PublishBarrier() {
+            @Override
+            public BlockedReason block(Message message) {
+                return new BlockedReason(address, "/", "barrier", UncooperativeProducerAction.PAUSE);
+            }
+
+            @Override
+            public void close() {
+                closed.add("closed");
+            }
+        }));
+        send("missing", "unroutable");
+        send("q", "1");
+        assertThat(why()).containsOnlyKeys(WaitReason.PENDING_REQUESTS);
+
+        client.does(() -> client.producers().deferBlockedPublishes(Duration.ofMillis(100)));
+        broker.advanceMillis(105);
+
+        assertThat(confirms).isEqualTo(deferred ? List.of("unroutable", "1") : List.of("unroutable"));
+        client.closes();
+        assertThat(closed).hasSize(1);
+    }
+
+    @Test
+    void shouldSpoolUpToASixteenthOfTheAllowance() {
+        int size = sizeOf(1 + BODY);
+        broker.engine.blockedPublishDisk().capacity(16L * 8 * size);
+        fill("q");
+        spoolEverything();
+        assertThat(flow.canParkOnDisk(8L * size)).isTrue();
+        assertThat(flow.canParkOnDisk(8L * size + 1)).isFalse();
+        IntStream.range(0, 7).forEach(i -> send("q", i + BODY));
+        assertThat(flow.isDiskAllowanceLow()).isFalse();
+        assertThat(flow.canParkOnDisk(1)).as("a body that would be chunked").isFalse();
+        send("q", 7 + BODY);
+        assertThat(flow.isDiskAllowanceLow()).isTrue();
+        long charged = producer.chargedBytes();
+
+        send("q", 8 + BODY);
+
+        assertThat(spooledBytes()).isEqualTo(8L * size);
+        assertThat(producer.chargedBytes()).isEqualTo(charged + size);
+    }
+
+    @Test
+    void shouldDropAnExpendablePublishOnlyIfItWouldWaitNearTheLimit() {
+        broker.engine.blockedPublishDisk().capacity(0);
+        fill("q");
+        client.declares("free", Map.of());
+        List<BrokerError> rejections = new ArrayList<>();
+        Producer expendable = client.loop.call(
+                () -> new ClientProducer(client.loop, flow.permit(), ClientProducer.FlowSupport.NONE) {
+                    @Override
+                    public boolean isOpen() {
+                        return true;
+                    }
+
+                    @Override
+                    public boolean isExpendable(Message message) {
+                        return true;
+                    }
+
+                    @Override
+                    public String description() {
+                        return "device";
+                    }
+
+                    @Override
+                    protected void afterParkedChanged() {}
+
+                    @Override
+                    public void onRejected(BrokerError error) {
+                        rejections.add(error);
+                    }
+                });
+
+        for (String queue : List.of("q", "q", "q", "free")) {
+            client.does(() -> client.producers().publish(TestBroker.message("", queue, BODY), null, expendable));
+        }
+
+        assertThat(expendable.parkedMessages()).isEqualTo(2);
+        assertThat(rejections).containsExactly(new BrokerError.AddressFull("q", "/", "max-size-messages 1"));
+        assertThat(broker.counters().get(Counter.DROPPED_WHILE_BLOCKED)).isOne();
+        assertThat(client.depth("free")).isOne();
+    }
+
+    @Test
+    void shouldNameTheHolderOfEachWaitOfTheConnection() {
+        assertThat(flow.holderOf(WaitReason.THROTTLED)).isEqualTo("the consumers of its destination");
+        for (String queue : List.of("a", "b", "c", "d")) {
+            client.declares(queue, Map.of());
+            client.binds("amq.fanout", queue);
+            client.publishes(TestBroker.message("amq.fanout", "", ""));
+            assertThat(flow.holderOf(WaitReason.THROTTLED)).startsWith("the consumers of queue '")
+                    .endsWith(queue.equals("d") ? "' and others" : "'");
+        }
+
+        assertThat(Stream.of(WaitReason.CONGESTION, WaitReason.JOURNAL_CAPACITY, WaitReason.CONVERSION)
+                .map(flow::holderOf)).containsExactly("the publishes in flight from event loop 1",
+                        "the disk of the journal", "the conversions of its virtual host, which use 0 bytes of memory");
     }
 }
