@@ -57,6 +57,9 @@ final class DeadLetterRouter {
     /** The work of one dead letter without its bytes and its routing, so that a slice covers about 400. */
     private static final long BASE_COST = 5 * WorkScheduler.ENQUEUE_COST;
 
+    private static final long FULL_SLICE_BUDGET_BYTES = 64L << 20;
+    private static final long MAX_COST_PER_BYTE = 16;
+
     private static final Logger LOG = LoggerFactory.getLogger(DeadLetterRouter.class);
 
     private final RoutingView host;
@@ -119,7 +122,7 @@ final class DeadLetterRouter {
         Queue queue = source.queue();
         Message message = source.message();
         DeadLetterEvent.Reason reason = source.reason();
-        chargeWork(queue, BASE_COST + message.memoryBytes());
+        chargeWork(queue, BASE_COST + message.memoryBytes() * costPerByte());
         QueueSpec spec = queue.options().deadLettersByTopic()
                 ? queue.spec().with(QueueSpec.SUBSCRIPTION_TOPIC, message.arrivalAddress(queue.id()))
                 : queue.spec();
@@ -246,6 +249,11 @@ final class DeadLetterRouter {
             chargeWork(source, MessageFilter.MAX_COST);
             return false;
         }
+    }
+
+    /** One slice of each loop can be in flight before an alarm stops it, so a slice must be a small part of the budget. */
+    private long costPerByte() {
+        return Math.clamp(FULL_SLICE_BUDGET_BYTES / memory.budget().budgetBytes(), 1, MAX_COST_PER_BYTE);
     }
 
     private void chargeWork(Queue source, long work) {
