@@ -140,7 +140,10 @@ public final class JournalSalvage {
             }
             reportMissing(expected, segment.start);
             each.holes.forEach((from, to) -> {
-                if (each.lostBytes(from, to) > 0) {
+                if (each.isCorruptMirror(from)) {
+                    findings.add("CORRUPT " + segment.fileName() + " at offset " + (from - segment.start)
+                            + ": a mirror, which only repeats other records");
+                } else if (each.lostBytes(from, to) > 0) {
                     reportGap(segment, from, to, (to - from) + " corrupt bytes");
                 }
             });

@@ -5,9 +5,11 @@ import io.sluicemq.store.disk.DiskFile;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
+import java.util.HashSet;
 import java.util.Map;
 import java.util.NavigableMap;
 import java.util.Objects;
+import java.util.Set;
 import java.util.TreeMap;
 import java.util.UUID;
 import java.util.function.Consumer;
@@ -25,6 +27,9 @@ final class SalvagedSegment {
 
     /** The records in the holes that have an intact mirror, by position. */
     final NavigableMap<Long, MirroredRecord> restored = new TreeMap<>();
+
+    /** The starts of the holes that consist of one mirror. Recovery skips these too. */
+    private final Set<Long> corruptMirrors = new HashSet<>();
 
     private final UUID journalId;
     boolean headerIntact;
@@ -65,7 +70,9 @@ final class SalvagedSegment {
             }
             if (found == SegmentScanner.ScanResult.NONE) {
                 boolean unreadable = scanner.isUnreadable();
-                if (!scanner.skipCorrupt()) {
+                if (scanner.endOfCorruptMirror().isPresent()) {
+                    corruptMirrors.add(dataEnd);
+                } else if (!scanner.skipCorrupt()) {
                     endsUnreadable = unreadable;
                     return;
                 }
@@ -79,6 +86,10 @@ final class SalvagedSegment {
             mirrors.findAll(segment, holes.firstKey(), each -> firstIntact(each.position()) >= each.end())
                     .forEach(each -> restored.put(each.position(), each));
         }
+    }
+
+    boolean isCorruptMirror(long holeStart) {
+        return corruptMirrors.contains(holeStart);
     }
 
     /** Returns the bytes of a hole that no mirror restores. */

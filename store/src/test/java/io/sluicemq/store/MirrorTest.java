@@ -7,11 +7,14 @@ import io.sluicemq.store.sim.SimulatedDisk;
 import io.sluicemq.testkit.LogCapture;
 import java.io.IOException;
 import java.nio.ByteBuffer;
+import java.nio.file.Files;
+import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
@@ -140,6 +143,25 @@ class MirrorTest implements MirrorListener {
         flip(mirrorFirst ? position : mirror);
         assertThatThrownBy(() -> new SimulatedJournal(disk.copy(), SimulatedJournal.SMALL))
                 .isInstanceOf(CorruptJournalException.class);
+    }
+
+    /** A gap would fail every backup, and would make a repair doubt the transactions before it. */
+    @ParameterizedTest
+    @ValueSource(booleans = {false, true})
+    void shouldSalvageWithoutAGapUnlessBothCopiesAreCorrupt(boolean mirrorFirst, @TempDir Path directory)
+            throws IOException {
+        long position = append("block");
+        long mirror = awaitMirror();
+
+        flip(mirrorFirst ? mirror : position);
+        Files.write(directory.resolve(FIRST), disk.content(FIRST));
+        JournalSalvage salvage = JournalSalvage.scan(directory);
+        assertThat(salvage.findings()).hasSize(1);
+        assertThat(salvage.hasGapAfter(0)).isFalse();
+
+        flip(mirrorFirst ? position : mirror);
+        Files.write(directory.resolve(FIRST), disk.content(FIRST));
+        assertThat(JournalSalvage.scan(directory).hasGapAfter(0)).isTrue();
     }
 
     @ParameterizedTest
