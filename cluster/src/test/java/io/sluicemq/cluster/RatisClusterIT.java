@@ -27,9 +27,14 @@ import java.security.KeyStore;
 import java.time.Duration;
 import java.util.Arrays;
 import java.util.List;
+import java.util.Map;
 import java.util.Random;
+import java.util.Set;
+import java.util.TreeMap;
 import java.util.UUID;
 import java.util.concurrent.CompletableFuture;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
 import javax.net.ssl.KeyManagerFactory;
 import javax.net.ssl.TrustManagerFactory;
 import javax.net.ssl.X509ExtendedKeyManager;
@@ -232,6 +237,44 @@ class RatisClusterIT {
         b.awaitState(NodeState.FOLLOWER);
         b.awaitDocument("acknowledged");
         assertThat(b.data.resolve("set-aside-1/cluster/marker")).hasBinaryContent(earlierMarker);
+    }
+
+    /** The kinds are those in the directory, so a new file is covered as soon as a member writes it. */
+    @Test
+    @Tag("extended")
+    void shouldKeepTheJournalAfterABitFlipsInAnyKindOfFileOfAMember() throws IOException {
+        formCluster();
+        String content = "x".repeat(100_000);
+        try (DiskFile file = a.epoch.disk().create(FILE)) {
+            file.write(ByteBuffer.wrap(content.getBytes(UTF_8)), 0);
+            file.sync();
+        }
+        makeLeader(c);
+        makeLeader(a);
+        Set<String> kinds = filesByKind(c.data).keySet();
+        assertThat(kinds).contains("member", "marker", "membership", "high-water", "raft-meta");
+        for (String kind : kinds) {
+            c.crash();
+            if (filesByKind(c.data).get(kind) instanceof Path file) { // a rebuilt member may lack it for a while
+                byte[] bytes = Files.readAllBytes(file);
+                bytes[Math.min(bytes.length / 2, 40)] ^= 1;
+                Files.write(file, bytes);
+            }
+            c.start();
+            c.awaitState(NodeState.FOLLOWER);
+            makeLeader(a); // returns when the leader has finished a rebuild
+            makeLeader(c);
+            assertThat(c.journalFile()).as(kind).hasContent(content);
+            makeLeader(a);
+        }
+    }
+
+    private static Map<String, Path> filesByKind(Path data) throws IOException {
+        try (Stream<Path> files = Files.walk(data)) {
+            return files.filter(each -> Files.isRegularFile(each) && each.toFile().length() > 0)
+                    .collect(Collectors.toMap(each -> each.getFileName().toString().replaceAll("\\d+", "N"),
+                            each -> each, (first, _) -> first, TreeMap::new));
+        }
     }
 
     @Test

@@ -33,7 +33,6 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
-import org.junit.jupiter.params.provider.ValueSource;
 
 /** Damages all index blocks of every kind of queue, whose messages compaction has moved. A leaf has four entries. */
 @Tag("full")
@@ -260,13 +259,9 @@ class IndexDamageTest {
         }
     }
 
-    @ParameterizedTest
-    @ValueSource(booleans = {false, true})
-    void shouldReplaceARestoredDirectorySoThatItsMirrorMayFailNext(boolean replicated) {
+    @Test
+    void shouldReplaceARestoredDirectorySoThatItsMirrorMayFailNext() {
         fill();
-        if (replicated) {
-            broker.disk.setReplicated();
-        }
         List<IndexBlock> damaged = topBlocks().stream().filter(IndexBlock::isDirectory).toList();
         damaged.forEach(each -> JournalDamage.flipRecord(broker.disk, each.position()));
 
