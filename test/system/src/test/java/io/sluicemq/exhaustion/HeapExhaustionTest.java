@@ -165,7 +165,7 @@ class HeapExhaustionTest {
             for (String queue : queues) {
                 keys += control.messageCount(queue);
             }
-            return keys > 35_000;
+            return keys > 25_000; // half of the memory; input in flight takes a part of the rest
         });
         assertShareUsed(Resource.MESSAGE_MEMORY);
         broker.assertServed(GREEDY, "/");
