@@ -227,6 +227,7 @@ public final class SimulatedBroker {
                 }
             }
             any |= counters().delayedMessages() > 0;
+            long ready = counters().readyMessages();
             long parked = counters().parkedMessages();
             if (!any && parked > 0) {
                 // A memory alarm releases the producers of an emptied queue at its next scan.
@@ -239,6 +240,8 @@ public final class SimulatedBroker {
                 any = driveUntil(() -> waitingDeadLetters() != waiting, MAX_DELAY_NANOS);
                 contents.waitedUntilNanos = loops.nanoTime();
             }
+            // One dead letter may have arrived meanwhile, and another have taken its place among the waiting ones.
+            any |= counters().readyMessages() > ready;
             if (!any) {
                 break;
             }
