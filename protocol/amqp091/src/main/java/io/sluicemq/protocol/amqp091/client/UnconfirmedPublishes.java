@@ -16,13 +16,18 @@ import java.util.zip.CRC32C;
 @LoopOwned
 final class UnconfirmedPublishes {
 
+    /** The checksum of a body that is transferred in pieces. It matches every other. */
+    private static final long UNKNOWN = -1;
+
     private static final class Entry {
         private final int fingerprint;
+        private final long checksum;
         private final Consumer<Confirmation> onConfirmed;
         private boolean returned;
 
-        Entry(int fingerprint, Consumer<Confirmation> onConfirmed) {
+        Entry(int fingerprint, long checksum, Consumer<Confirmation> onConfirmed) {
             this.fingerprint = fingerprint;
+            this.checksum = checksum;
             this.onConfirmed = onConfirmed;
         }
     }
@@ -31,13 +36,18 @@ final class UnconfirmedPublishes {
     private long published;
 
     void add(Publication publication, long bodyBytes) {
-        entries.put(++published, new Entry(fingerprint(publication.message(), bodyBytes), publication.onConfirmed()));
+        entries.put(++published, new Entry(fingerprint(publication.message(), bodyBytes),
+                checksum(publication.message(), bodyBytes), publication.onConfirmed()));
     }
 
     /** A return precedes its confirm but has no number. Marking every candidate can duplicate a message, but loses none. */
     void onReturn(WireMessage message, long bodyBytes) {
         int returned = fingerprint(message, bodyBytes);
-        List<Entry> matching = entries.values().stream().filter(each -> each.fingerprint == returned).toList();
+        long checksum = checksum(message, bodyBytes);
+        List<Entry> matching = entries.values().stream()
+                .filter(each -> each.fingerprint == returned
+                        && (each.checksum == checksum || each.checksum == UNKNOWN || checksum == UNKNOWN))
+                .toList();
         (matching.isEmpty() ? entries.values() : matching).forEach(each -> each.returned = true);
     }
 
@@ -60,15 +70,21 @@ final class UnconfirmedPublishes {
         entries.clear();
     }
 
-    /** It omits the other properties, which a broker may change, and a large body, which is discarded when it returns. */
-    private static int fingerprint(WireMessage message, long bodyBytes) {
-        CRC32C checksum = new CRC32C();
-        if (!ClientChannel.isLarge(bodyBytes)) {
-            checksum.update(message.body());
+    /** A small body is sent in pieces too if it is stored as chunks, as that of a shared dead letter is. */
+    private static long checksum(WireMessage message, long bodyBytes) {
+        if (message.body().length != bodyBytes) {
+            return UNKNOWN;
         }
+        CRC32C checksum = new CRC32C();
+        checksum.update(message.body());
+        return checksum.getValue();
+    }
+
+    /** It omits the other properties, which a broker may change. */
+    private static int fingerprint(WireMessage message, long bodyBytes) {
         try {
             String id = BasicProperties.of(message.properties()).messageId();
-            return Objects.hash(message.routingKey(), id, bodyBytes, checksum.getValue());
+            return Objects.hash(message.routingKey(), id, bodyBytes);
         } catch (ProtocolFaultException e) {
             return 0; // only a returned message can be malformed, and it then matches no publish
         }
