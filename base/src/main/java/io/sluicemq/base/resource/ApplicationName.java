@@ -28,7 +28,9 @@ public final class ApplicationName {
      * @param source the {@linkplain Holder#sourceAddress source address}; empty if there is none
      */
     public static String of(String clientName, String source) {
-        String name = clientName.substring(0, Math.min(clientName.length(), MAX_LENGTH)).replaceAll("\\p{Cntrl}", "?");
+        // The cut may split a surrogate pair, whose half has no encoding in UTF-8.
+        String name = clientName.substring(0, Math.min(clientName.length(), MAX_LENGTH))
+                .replaceAll("[\\p{Cntrl}\\p{Cs}]", "?");
         Matcher generated = GENERATED.matcher(name);
         if (!generated.find()) {
             return name.isEmpty() ? source : name;

@@ -104,6 +104,14 @@ class ResourceLedgerTest {
     }
 
     @Test
+    void shouldNotEndTheNameOfAnApplicationWithHalfOfACharacter() {
+        String emoji = Character.toString(0x1F600);
+
+        assertThat(ApplicationName.of("x".repeat(62) + emoji, "")).isEqualTo("x".repeat(62) + emoji);
+        assertThat(ApplicationName.of("x".repeat(63) + emoji, "")).isEqualTo("x".repeat(63) + "?");
+    }
+
+    @Test
     void shouldKeepLastUnitForHolderWithoutUsage() {
         ledger.capacity(4);
 
