@@ -154,9 +154,9 @@ final class SlowConsumerSettingsUpdater {
         if (topics != null) {
             SlowConsumerSettings byTopic = topics.rule(queue.name());
             SlowConsumerSettings rule = settings.slowConsumerSettingsOf(queue.spec(), byTopic);
-            if (subscription != null && subscription.ignoresName() && SubscriptionRegistry.blocks(rule)) {
-                rule = settings.slowConsumerSettingsOf(SubscriptionRegistry.withoutChoices(queue.spec(), true),
-                        byTopic);
+            if (subscription != null && subscription.unchosen() instanceof QueueSpec unchosen
+                    && SubscriptionRegistry.blocks(rule)) {
+                rule = settings.slowConsumerSettingsOf(unchosen, byTopic);
             }
             if (rule != null) {
                 return new AppliedSettings(rule, kind(queue, topics.has(queue.name())), terms);

@@ -5,8 +5,10 @@ import io.sluicemq.api.auth.UserPrincipal;
 import io.sluicemq.api.auth.VirtualHostPermissions;
 import io.sluicemq.api.topology.AddressOperations;
 import io.sluicemq.api.topology.QueueKind;
+import io.sluicemq.api.topology.ServiceNames;
 import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
 import io.sluicemq.base.LoopOwned;
+import io.sluicemq.base.RateLimiter;
 import io.sluicemq.broker.eventloop.QueueProxy;
 import io.sluicemq.broker.queue.Queue;
 import io.sluicemq.broker.queue.slowconsumer.SubscriptionTerms;
@@ -19,9 +21,11 @@ import io.sluicemq.broker.settings.SlowConsumerSettings;
 import io.sluicemq.broker.settings.options.QueueOptions;
 import java.util.ArrayList;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -31,14 +35,19 @@ import org.jspecify.annotations.Nullable;
 @LoopOwned
 final class SubscriptionRegistry {
 
-    /** @param rule takes precedence over the settings that the queue's name and topics select */
-    record Resolved(SubscriptionTerms terms, @Nullable SlowConsumerSettings rule, boolean ignoresName) {}
+    /**
+     * @param rule takes precedence over the settings that the queue's name and topics select
+     * @param unchosen the queue without its user's choices; null if that user may stop the producers
+     */
+    record Resolved(SubscriptionTerms terms, @Nullable SlowConsumerSettings rule, @Nullable QueueSpec unchosen) {}
 
-    private static final Resolved KEPT = new Resolved(SubscriptionTerms.KEPT, null, false);
+    private static final Resolved KEPT = new Resolved(SubscriptionTerms.KEPT, null, null);
 
     private final VirtualHost host;
     /** Whether each subscription may stop producers, because its user may publish to all that it subscribes to. */
     private final Map<QueueProxy, Boolean> trusted = new HashMap<>();
+    /** The subscriptions that are bound to something other than the topic that their arguments name. */
+    private final Set<QueueProxy> beyondTopic = new HashSet<>();
     /** The logins of the queues that external users have declared. The broker can look up only local users. */
     private final Map<QueueProxy, UserPrincipal> externalUsers = new HashMap<>();
     /** The recovered queues of the users that have not logged in since, by user ID. */
@@ -74,16 +83,29 @@ final class SubscriptionRegistry {
             trusted.put(queue,
                     trusted.getOrDefault(queue, true)
                             && (!dependsOnTrust(queue, settings) || mayPublish(queue, binding)));
+            if (queue.spec().arguments().containsKey(QueueSpec.SUBSCRIPTION_TOPIC)
+                    && !isBindingOf(queue.spec().address(), binding)) {
+                beyondTopic.add(queue);
+            }
         }
+    }
+
+    private static boolean isBindingOf(String topic, Binding binding) {
+        String exchange =
+                ServiceNames.isEventTopic(topic) ? ServiceNames.EVENT_TOPIC_EXCHANGE : AddressOperations.TOPIC_EXCHANGE;
+        return binding.source().equals(topic)
+                || binding.source().equals(exchange) && binding.routingKey().equals(topic);
     }
 
     /** Forgets the decisions of {@link #onBound}, which the caller repeats for all bindings. */
     void resetTrust() {
         trusted.replaceAll((_, _) -> true);
+        beyondTopic.clear();
     }
 
     void onRemoved(QueueProxy queue) {
         trusted.remove(queue);
+        beyondTopic.remove(queue);
         externalUsers.remove(queue);
     }
 
@@ -109,6 +131,7 @@ final class SubscriptionRegistry {
         Queue queue = proxy.queue();
         return isOfClient(proxy) && (isTemporary(queue) || ruleOfUser(proxy, settings) != null)
                 && (queue.options().rejectsOverflow() || stopsProducers(settings.limitsOf(queue.spec()))
+                        || settings.publishRateOf(queue.spec()).isLimited()
                         || blocks(settings.slowConsumerSettingsOf(queue.spec(), null)));
     }
 
@@ -119,7 +142,10 @@ final class SubscriptionRegistry {
         }
         VirtualHostPermissions permissions = user.permissionsIn(host.name(), "");
         boolean ownExchange = user.id().equals(host.topology().userOfExchange(binding.source()));
+        // As a routing key, '#' is one word, which the permission for 'a.*' covers. As a binding key it is also several.
+        String severalWords = binding.routingKey().replace("#", "#.#");
         return permissions.allowsKey(Permission.WRITE, binding.source(), binding.routingKey())
+                && permissions.allowsKey(Permission.WRITE, binding.source(), severalWords)
                 && (!ownExchange || permissions.allowsKey(Permission.WRITE, AddressOperations.TOPIC_EXCHANGE, null));
     }
 
@@ -143,10 +169,18 @@ final class SubscriptionRegistry {
         return rule != null && rule.policy() == SlowConsumerPolicy.FLOW;
     }
 
-    /** Returns the queue without the arguments that set its capacity, and optionally without its chosen name. */
-    static QueueSpec withoutChoices(QueueSpec spec, boolean withoutName) {
+    /**
+     * Returns the queue without the arguments that set its capacity.
+     *
+     * @param withoutName also omits its name, and a topic that it names without being confined to it
+     */
+    private QueueSpec withoutChoices(QueueProxy queue, boolean withoutName) {
+        QueueSpec spec = queue.spec();
         Map<String, @Nullable Object> arguments = new HashMap<>(spec.arguments());
         arguments.remove(AddressLimits.CAPACITY);
+        if (withoutName && beyondTopic.contains(queue)) {
+            arguments.remove(QueueSpec.SUBSCRIPTION_TOPIC);
+        }
         return new QueueSpec(withoutName ? spec.kind().reservedName() : spec.name(), spec.durable(), spec.exclusive(),
                 spec.autoDelete(), arguments, spec.kind());
     }
@@ -164,10 +198,13 @@ final class SubscriptionRegistry {
             return KEPT;
         }
         AddressLimits chosen = settings.limitsOf(spec);
-        AddressLimits operators = settings.limitsOf(withoutChoices(spec, !mayStopProducers));
+        QueueSpec unchosen = withoutChoices(proxy, !mayStopProducers);
+        AddressLimits operators = settings.limitsOf(unchosen);
+        RateLimiter.Rate rate =
+                !mayStopProducers && settings.publishRateOf(spec).isLimited() ? settings.publishRateOf(unchosen) : null;
         boolean replaced = !mayStopProducers && stopsProducers(chosen) && !chosen.equals(operators);
         boolean blocked = blocks(rule) || operators.policy() == AddressFullPolicy.BLOCK && operators.hasLimit();
         return new Resolved(new SubscriptionTerms(temporary && !blocked, temporary && !mayStopProducers,
-                replaced ? operators : null), rule, !mayStopProducers);
+                replaced ? operators : null, rate), rule, mayStopProducers ? null : unchosen);
     }
 }

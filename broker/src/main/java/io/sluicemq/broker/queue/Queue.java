@@ -64,6 +64,7 @@ public final class Queue implements MessageContainer {
     private final SnapshotRef<@Nullable PublishRateLimit> publishRate =
             new SnapshotRef<@Nullable PublishRateLimit>(null);
     private final QueueDiskState disk = new QueueDiskState();
+    private RateLimiter.Rate configuredRate = RateLimiter.Rate.UNLIMITED;
     private @Nullable QueueLocks lockHolder;
     /** Null until the first {@link MessageScan}. */
     private @Nullable String messageIdPrefix;
@@ -120,7 +121,13 @@ public final class Queue implements MessageContainer {
         consumers().setWindowBytes(resolved.consumerWindowBytes());
         parts.dispatcher().setMaxRate(settings.dispatchRateOf(spec()));
         parts.observers().forEach(each -> each.onConfigured(settings));
-        RateLimiter.Rate rate = settings.publishRateOf(spec());
+        configuredRate = settings.publishRateOf(spec());
+        applyPublishRate();
+    }
+
+    private void applyPublishRate() {
+        RateLimiter.Rate rate = parts.slowConsumers().guard() instanceof SubscriptionGuard guard
+                && guard.imposedRate() instanceof RateLimiter.Rate imposed ? imposed : configuredRate;
         if (publishRate() instanceof PublishRateLimit limit) {
             limit.limiter().setRate(rate);
         } else if (rate.isLimited()) {
@@ -270,6 +277,7 @@ public final class Queue implements MessageContainer {
     /** Applies the terms of a queue that is bound to an exchange. */
     public void subscriptionTerms(SubscriptionTerms terms) {
         parts.slowConsumers().terms(terms, this);
+        applyPublishRate();
     }
 
     @Override

@@ -39,11 +39,11 @@ class SubscriptionShareTest {
     private static final String BODY = "x".repeat(8_000);
     private static final int MESSAGES_PER_DISK = DISK_BYTES / BODY.length();
 
-    /** May write only to queues and exchanges of its own. */
+    /** May write only to queues and exchanges of its own, and to the topics {@code status.*}. */
     private static final VirtualHostPermissions READ_ONLY = new VirtualHostPermissions() {
         @Override
         public boolean allows(Permission permission, String name) {
-            return permission != Permission.WRITE || name.startsWith("own");
+            return permission != Permission.WRITE || name.startsWith("own") || name.matches("status\\.[^.]+");
         }
 
         @Override
@@ -86,8 +86,12 @@ class SubscriptionShareTest {
 
     /** Returns how many of the messages are confirmed, each within a second. */
     private int publish(int messages, String body) {
+        return publish("news", messages, body);
+    }
+
+    private int publish(String topic, int messages, String body) {
         for (int i = 0; i < messages; i++) {
-            Message message = TestBroker.persistent("amq.topic", "news", body);
+            Message message = TestBroker.persistent("amq.topic", topic, body);
             RecordingCallback<Void> confirm = writer.asks(reply -> {
                 Completion completion = writer.completion(reply);
                 writer.client.producers().publish(message, completion, new TestProducer(writer.loop));
@@ -143,9 +147,13 @@ class SubscriptionShareTest {
     }
 
     @ParameterizedTest
-    @ValueSource(strings = {"capacity", "length", "name", "exchange"})
+    @ValueSource(strings = {"capacity", "length", "name", "exchange", "topic"})
     void shouldDisconnectAReaderAtALimitThatItHasChosen(String choice) {
-        start(choice.equals("name") ? blockAt("own", 2) : AddressSettings.NONE);
+        start(switch (choice) {
+            case "name" -> blockAt("own", 2);
+            case "topic" -> blockAt("orders", 2);
+            default -> AddressSettings.NONE;
+        });
         reader.mayBeClosed = true;
         if (choice.equals("exchange")) {
             reader.<Void>asks(reply -> reader.client.topology()
@@ -157,6 +165,7 @@ class SubscriptionShareTest {
         subscribe(reader, choice.equals("exchange") ? "own-exchange" : "amq.topic", false, switch (choice) {
             case "length" -> Map.of("x-max-length", 2, "x-overflow", "reject-publish");
             case "name" -> Map.of();
+            case "topic" -> Map.of(QueueSpec.SUBSCRIPTION_TOPIC, "orders");
             default -> Map.of("x-qpid-capacity", 600);
         });
 
@@ -169,12 +178,43 @@ class SubscriptionShareTest {
     }
 
     @Test
+    void shouldBlockAtAnOperatorsLimitOnItsTopic() {
+        start(blockAt("news", 2));
+        subscribe(reader, "amq.topic", false, Map.of(QueueSpec.SUBSCRIPTION_TOPIC, "news"));
+
+        assertThat(publish(5, "m")).isEqualTo(2);
+        assertThat(exists()).isTrue();
+    }
+
+    @Test
+    void shouldNotLimitTheWritersToARateThatTheNameOfAReaderSelects() {
+        start(new AddressSettings(List.of(AddressRule.of("own").with(AddressConfigKeys.MAX_PUBLISH_BYTE_RATE, 1L))));
+        subscribe(reader, "amq.topic", false, Map.of());
+
+        assertThat(publish(5, "message")).isEqualTo(5);
+    }
+
+    @Test
     void shouldBlockAtTheCapacityOfAUserWhoMayPublish() {
         start(AddressSettings.NONE);
         subscribe(writer, "amq.topic", false, Map.of("x-qpid-capacity", 600));
 
         assertThat(publish(5, "m")).isEqualTo(2);
         assertThat(exists()).isTrue();
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {"status.*", "status.#"})
+    void shouldBlockAtACapacityOnlyIfItsUserMayPublishToAllThatAWildcardMatches(String key) {
+        start(AddressSettings.NONE);
+        reader.mayBeClosed = true;
+        reader.<QueueStatus>asks(reply -> reader.client.topology()
+                .declareQueue(new QueueSpec("own", false, true, false, Map.of("x-qpid-capacity", 600)), reply))
+                .result();
+        reader.<Void>asks(reply -> reader.client.topology()
+                .bind(new BindingSpec("amq.topic", "own", false, key, Map.of()), reply)).result();
+
+        assertThat(publish("status.a", 5, "m")).isEqualTo(key.equals("status.*") ? 2 : 5);
     }
 
     @Test

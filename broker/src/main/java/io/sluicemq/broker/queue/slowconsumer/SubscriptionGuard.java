@@ -3,6 +3,7 @@ package io.sluicemq.broker.queue.slowconsumer;
 import io.sluicemq.api.consumer.ConsumerTarget;
 import io.sluicemq.api.message.ConnectionIdentity;
 import io.sluicemq.base.LoopOwned;
+import io.sluicemq.base.RateLimiter;
 import io.sluicemq.base.resource.Resource;
 import io.sluicemq.broker.observe.metrics.SlowConsumerReporter;
 import io.sluicemq.broker.queue.entry.QueueConsumer;
@@ -13,6 +14,7 @@ import io.sluicemq.broker.settings.AddressFullPolicy;
 import io.sluicemq.broker.settings.AddressLimits;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Applies the {@link SubscriptionTerms} of one queue: it deletes a temporary subscription that stops its producers, and
@@ -61,6 +63,11 @@ public final class SubscriptionGuard {
         if (isAtMemoryShare() || container.disk().isLimited()) {
             onShareReached();
         }
+    }
+
+    /** Returns the publish rate that applies instead of the configured one, or null. */
+    public RateLimiter.@Nullable Rate imposedRate() {
+        return terms.imposedRate();
     }
 
     /** Called when the queue has been marked as being at its share of memory or disk. */

@@ -1,5 +1,6 @@
 package io.sluicemq.broker.queue.slowconsumer;
 
+import io.sluicemq.base.RateLimiter;
 import io.sluicemq.broker.settings.AddressLimits;
 import org.jspecify.annotations.Nullable;
 
@@ -10,8 +11,10 @@ import org.jspecify.annotations.Nullable;
  * @param endsAtOwnLimit whether it is deleted at a limit that its name or arguments select, instead of blocking or
  *     rejecting them
  * @param imposedLimits replaces the address limits that its name or arguments select; null if those apply
+ * @param imposedRate replaces the publish rate that its name selects; null if that applies
  */
-public record SubscriptionTerms(boolean endsAtShare, boolean endsAtOwnLimit, @Nullable AddressLimits imposedLimits) {
+public record SubscriptionTerms(boolean endsAtShare, boolean endsAtOwnLimit, @Nullable AddressLimits imposedLimits,
+        RateLimiter.@Nullable Rate imposedRate) {
 
-    public static final SubscriptionTerms KEPT = new SubscriptionTerms(false, false, null);
+    public static final SubscriptionTerms KEPT = new SubscriptionTerms(false, false, null, null);
 }
