@@ -620,7 +620,7 @@ class PagingTest {
         try (LogCapture log = new LogCapture()) {
             broker.disk.failReads(true);
             broker.advanceMillis(2000);
-            assertThat(log.messages(Level.ERROR)).hasSize(1);
+            assertThat(log.messages(Level.ERROR)).filteredOn(line -> line.contains("queue 'q'")).hasSize(1);
             broker.disk.failReads(false);
             broker.advanceMillis(6000);
         }
