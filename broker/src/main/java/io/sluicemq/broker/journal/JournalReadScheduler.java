@@ -230,7 +230,13 @@ public final class JournalReadScheduler {
 
         @Override
         public void onRecord(long position, int type, ByteBuffer payload) {
-            requireNonNull(callback).onRecord(position, type, payload);
+            try {
+                requireNonNull(callback).onRecord(position, type, payload);
+            } catch (RuntimeException e) {
+                end(); // no completion follows, and the host's other readers need the turn
+                startReads();
+                throw e;
+            }
         }
 
         @Override
