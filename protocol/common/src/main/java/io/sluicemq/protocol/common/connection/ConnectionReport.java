@@ -115,7 +115,9 @@ public final class ConnectionReport {
         Permit permit = connection.inbound().permit();
         List<Wait> permitWaits = permit.waits();
         String alarm = Objects.requireNonNullElse(permit.alarm(), "");
-        boolean alarmed = !alarm.isEmpty() && connection.hasProducers();
+        // Reading can pause for the body of a connection's first message, before that counts as a publish.
+        boolean alarmed = !alarm.isEmpty() && (connection.hasProducers()
+                || permitWaits.stream().anyMatch(wait -> wait.reason() == WaitReason.ALARM));
         String blockedOn = channels.stream()
                 .map(ConnectionDetails.Channel::blockedOn)
                 .filter(text -> !text.isEmpty())
