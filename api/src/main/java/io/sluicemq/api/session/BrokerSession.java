@@ -142,6 +142,12 @@ public interface BrokerSession extends ConnectionIdentity {
          */
         default void whenBlocked(Runnable action) {}
 
+        /**
+         * Keeps a blocked commit in order, per queue, with the blocked publishes of this producer. A commit that settles
+         * deliveries is exempt, because it may free the capacity for which those publishes wait.
+         */
+        default void orderWith(Producer producer) {}
+
         /** Applies all work. If any queue rejects its messages, nothing is applied and the callback fails. */
         void commit(Callback<@Nullable Void> callback);
     }

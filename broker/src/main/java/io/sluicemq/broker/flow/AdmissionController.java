@@ -399,6 +399,11 @@ public final class AdmissionController {
         return end(List.copyOf(blockedRequests(key)), _ -> {});
     }
 
+    /** Removes a request without completing it, and submits its replacement before its successors are tested. */
+    public void replace(AdmissionRequest request, Runnable submit) {
+        end(List.of(request), _ -> submit.run());
+    }
+
     public void cancel(Object key) {
         end(List.copyOf(blockedRequests(key)), AdmissionRequest::onCancelled);
     }
@@ -467,6 +472,9 @@ public final class AdmissionController {
         }
         if (request.deferredIn() != null) {
             return "deferred messages";
+        }
+        if (key instanceof Producer producer) {
+            return producer.description();
         }
         return internal ? "dead-lettering from " + key : String.valueOf(key);
     }

@@ -112,7 +112,7 @@ final class CommitRequest extends NetAdmissionRequest implements PublishDeferrer
         Map<QueueProxy, List<PendingPublish>> batches = buffer.batches(admission);
         admission.submit(
                 new CommitRequest(transaction, buffer, all, batches, acks, callback, demandByExchange(all)),
-                transaction, sinceNanos);
+                transaction.scopeOf(acks), sinceNanos);
     }
 
     List<CommittedMessage> messagesFor(QueueProxy queue) {
@@ -187,9 +187,13 @@ final class CommitRequest extends NetAdmissionRequest implements PublishDeferrer
             passedAlarms = true;
             buffer.seal();
         } else {
-            buffer.unseal(error -> transaction.session().admission().reject(this, error));
+            unseal();
         }
         return alarm;
+    }
+
+    private void unseal() {
+        buffer.unseal(error -> transaction.session().admission().reject(this, error));
     }
 
     /**
@@ -254,6 +258,11 @@ final class CommitRequest extends NetAdmissionRequest implements PublishDeferrer
 
     @Override
     protected void onBlocked(@Nullable CapacityAccount full) {
+        // Its memory may sustain the alarm for which the predecessor waits. Only the test of the alarms seals it again,
+        // which a deferred commit skips.
+        if (hasPredecessor() && scope() != transaction && transaction.session().admission().deferrer() == null) {
+            unseal();
+        }
         if (isParked()) {
             transaction.notifyBlocked(full == null ? storage.loop() : full.home());
         }
@@ -278,7 +287,12 @@ final class CommitRequest extends NetAdmissionRequest implements PublishDeferrer
 
     @Override
     public void defer() {
-        transaction.session().admission().withdraw(transaction).forEach(each -> ((CommitRequest) each).resubmit());
+        AdmissionController admission = transaction.session().admission();
+        if (scope() == transaction) {
+            admission.withdraw(transaction).forEach(each -> ((CommitRequest) each).resubmit());
+        } else {
+            admission.replace(this, this::resubmit);
+        }
     }
 
     private void resubmit() {

@@ -76,6 +76,7 @@ public final class LocalTransaction implements Transaction {
     private @Nullable Consumer<AdmittedTransaction> onAdmitted;
 
     private @Nullable Runnable onBlocked;
+    private @Nullable Producer orderedWith;
 
     /** The policies under which a full address fails the commit instead. */
     private Set<AddressFullPolicy> declined = Set.of();
@@ -114,6 +115,16 @@ public final class LocalTransaction implements Transaction {
     @Override
     public void whenBlocked(Runnable action) {
         onBlocked = action;
+    }
+
+    @Override
+    public void orderWith(Producer producer) {
+        orderedWith = producer;
+    }
+
+    /** Returns the key under which a commit with these settlements waits in the line. */
+    Object scopeOf(List<PendingSettlement> acks) {
+        return orderedWith != null && acks.isEmpty() ? orderedWith : this;
     }
 
     /** Runs the action after a round trip to the loop of the gate, which has the commit's request by then. */

@@ -21,6 +21,9 @@ import org.jspecify.annotations.Nullable;
 @LoopOwned
 final class StompProducer extends ParkingProducer {
 
+    /** These never pause reading, however small the share of input is, because an acknowledgement may unblock them. */
+    private static final int UNCOUNTED_COMMITS = 16;
+
     private final StompConnection connection;
     private final StompDestinations destinations;
     private final StompSubscriptions subscriptions;
@@ -122,7 +125,7 @@ final class StompProducer extends ParkingProducer {
     /** Keeps later frames behind a commit until it is complete or blocked. An acknowledgement may be what unblocks it. */
     private final class Commit {
         private final CommandQueue<?> commands;
-        private final int queuedBytes;
+        private int queuedBytes;
         private boolean overtaken;
         private boolean complete;
 
@@ -133,7 +136,7 @@ final class StompProducer extends ParkingProducer {
 
         void start(StompTransaction transaction, Completion completion) {
             commands.beginRequest();
-            transaction.commit(this::onBlocked, error -> {
+            transaction.commit(StompProducer.this, this::onBlocked, error -> {
                 complete = true;
                 blockedCommits -= overtaken ? 1 : 0;
                 if (error == null) {
@@ -152,7 +155,7 @@ final class StompProducer extends ParkingProducer {
         private void onBlocked() {
             if (!complete && !overtaken) {
                 overtaken = true;
-                blockedCommits++;
+                queuedBytes = ++blockedCommits > UNCOUNTED_COMMITS ? queuedBytes : 0;
                 commands.addOvertakenBytes(queuedBytes);
                 commands.endRequest();
             }

@@ -18,7 +18,7 @@ import org.jspecify.annotations.Nullable;
 final class StompTransaction implements TransactionalPublisher {
 
     private static final int HEAP_BYTES = 2560;
-    /** A single blocked commit must not pause reading. The broker limits the memory of its messages separately. */
+    /** The broker limits the memory of a blocked commit's messages separately. */
     private static final int MAX_QUEUED_BYTES = 16 << 10;
 
     private final StompConnection connection;
@@ -62,9 +62,10 @@ final class StompTransaction implements TransactionalPublisher {
     }
 
     /** @param done receives the error, or null */
-    void commit(Runnable onBlocked, Consumer<@Nullable BrokerError> done) {
+    void commit(StompProducer producer, Runnable onBlocked, Consumer<@Nullable BrokerError> done) {
         end();
         connection.beginCleanup();
+        work.orderWith(producer);
         work.whenBlocked(onBlocked);
         work.commit(Callback.then(() -> {
             deadLettered.forEach(delivery -> delivery.settle(Delivery.Outcome.DEAD_LETTERED));

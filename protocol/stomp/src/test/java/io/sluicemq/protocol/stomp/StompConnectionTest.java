@@ -1,8 +1,13 @@
 package io.sluicemq.protocol.stomp;
 
+import static io.sluicemq.broker.settings.AddressConfigKeys.ADDRESS_FULL_POLICY;
+import static io.sluicemq.broker.settings.AddressConfigKeys.MAX_SIZE_MESSAGES;
 import static io.sluicemq.protocol.stomp.StompWireClient.LOGIN;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.sluicemq.broker.settings.AddressFullPolicy;
+import io.sluicemq.broker.settings.AddressRule;
+import io.sluicemq.broker.settings.AddressSettings;
 import io.sluicemq.protocol.common.InMemoryBroker;
 import io.sluicemq.protocol.stomp.StompWireClient.Frame;
 import java.time.Duration;
@@ -28,6 +33,10 @@ class StompConnectionTest {
     }
 
     private StompWireClient connect() {
+        return connect(broker);
+    }
+
+    private static StompWireClient connect(InMemoryBroker broker) {
         StompWireClient client = new StompWireClient(broker);
         assertThat(client.send(LOGIN + "|accept-version:1.2")).containsExactly("CONNECTED");
         return client;
@@ -142,6 +151,57 @@ class StompConnectionTest {
                 "COMMIT|transaction:t|receipt:1", "SEND" + small + "||c", SEND + "|receipt:2"))
                 .containsExactly("RECEIPT 2");
         assertThat(client.send("SUBSCRIBE|id:s" + small)).contains("RECEIPT 1").containsSubsequence("a", "b", "c");
+    }
+
+    /** An upper-case letter stands for a transaction, and the queue is full after the fourth message. */
+    @ParameterizedTest
+    @ValueSource(strings = {"abcdeFg", "abcdefG", "abcdEfGhI"})
+    void shouldKeepBlockedCommitsAndMessagesInOrder(String bodies) {
+        AddressSettings limit = new AddressSettings(List.of(AddressRule.of("q")
+                .with(MAX_SIZE_MESSAGES, 4L).with(ADDRESS_FULL_POLICY, AddressFullPolicy.BLOCK)));
+        try (InMemoryBroker limited = new InMemoryBroker(
+                new StompProvider(new StompOptions(false, false)), config -> config.withAddressSettings(limit))) {
+            StompWireClient client = connect(limited);
+            for (String body : bodies.split("")) {
+                if (Character.isUpperCase(body.charAt(0))) {
+                    client.send("BEGIN|transaction:t", SEND + "|transaction:t||" + body, "COMMIT|transaction:t");
+                } else {
+                    client.send(SEND + "||" + body);
+                }
+            }
+
+            assertThat(String.join("", connect(limited).send(SUBSCRIBE))).isEqualTo(bodies);
+        }
+    }
+
+    @Test
+    void shouldDeferABlockedCommitInOrderWhenTheClientHasClosedItsSocket() {
+        String small = "|destination:/queue/" + InMemoryBroker.SMALL_QUEUE;
+        StompWireClient client = connect();
+        client.send("SEND" + small + "||a", "SEND" + small + "||b", "BEGIN|transaction:t",
+                "SEND|transaction:t" + small + "||c", "COMMIT|transaction:t", "SEND" + small + "||d");
+
+        client.connection.closeInput();
+        for (int i = 0; i < 30 && !client.connection.isClosed(); i++) {
+            broker.advance(Duration.ofSeconds(1));
+        }
+
+        assertThat(client.connection.isClosed()).isTrue();
+        assertThat(connect().send("SUBSCRIBE|id:s" + small)).containsExactly("a", "b", "c", "d");
+    }
+
+    @Test
+    void shouldReadTheAcknowledgementThatUnblocksACommitWhenTheShareOfInputIsSmall() {
+        String small = "|destination:/queue/" + InMemoryBroker.SMALL_QUEUE;
+        StompWireClient client = connect();
+        Frame held = client.call("SEND" + small + "||a", "SUBSCRIBE|id:s|ack:client" + small).getFirst();
+        for (int i = 0; i < 1200; i++) {
+            broker.connect().deliver(StompWireClient.encode(LOGIN + "|accept-version:1.2"));
+        }
+        client.send("BEGIN|transaction:t", "SEND|transaction:t" + small + "||" + "b".repeat(16 << 10),
+                "COMMIT|transaction:t|receipt:1");
+
+        assertThat(client.send("ACK|id:" + held.headers().get("ack"))).contains("RECEIPT 1");
     }
 
     @Test

@@ -144,6 +144,9 @@ public final class CommandQueue<C> {
     /** Counts a blocked request that later commands have overtaken as a queued command; negative when it ends. */
     public void addOvertakenBytes(int deltaBytes) {
         connection.inbound().onCommandsQueued(deltaBytes);
+        if (handler.isOpen()) {
+            connection.inbound().onBatchProcessed(); // an idle connection would otherwise keep the charge
+        }
     }
 
     /** Discards the queued commands of a closed channel and runs {@code cleanup}, which may begin requests. */
