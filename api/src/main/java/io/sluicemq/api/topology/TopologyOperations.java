@@ -210,6 +210,11 @@ public interface TopologyOperations {
             all.put(argument, value);
             return new QueueSpec(name, durable, exclusive, autoDelete, all, kind);
         }
+
+        /** Returns this queue with only the part of its name that a client cannot choose. */
+        public QueueSpec withoutChosenName() {
+            return new QueueSpec(kind.reservedName(), durable, exclusive, autoDelete, arguments, kind);
+        }
     }
 
     record QueueStatus(String name, long readyMessages, int consumers) {}

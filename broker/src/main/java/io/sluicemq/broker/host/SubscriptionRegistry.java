@@ -181,8 +181,9 @@ final class SubscriptionRegistry {
         if (withoutName && beyondTopic.contains(queue)) {
             arguments.remove(QueueSpec.SUBSCRIPTION_TOPIC);
         }
-        return new QueueSpec(withoutName ? spec.kind().reservedName() : spec.name(), spec.durable(), spec.exclusive(),
-                spec.autoDelete(), arguments, spec.kind());
+        QueueSpec reduced =
+                new QueueSpec(spec.name(), spec.durable(), spec.exclusive(), spec.autoDelete(), arguments, spec.kind());
+        return withoutName ? reduced.withoutChosenName() : reduced;
     }
 
     /** Returns null for a queue that is not a subscription. */

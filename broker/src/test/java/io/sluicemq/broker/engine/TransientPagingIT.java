@@ -738,7 +738,8 @@ class TransientPagingIT {
             broker.advanceMillis(2000);
         }
         assertThat(broker.log().segmentUsage().getFirst().start()).isGreaterThan(first);
-        assertThat(broker.log().segmentUsage()).hasSizeLessThan(6);
+        // The padding before a mirror of an index block takes up to a quarter of these small segments.
+        assertThat(broker.log().segmentUsage()).hasSizeLessThan(7);
         assertThat(broker.retainedRecords()).isEqualTo(99);
         if (expire) {
             broker.advanceMillis(60_000);

@@ -19,7 +19,8 @@ import java.util.List;
  */
 public record IndexBlock(
         long position, int payloadBytes, boolean isDirectory, long firstSequence, long lastSequence,
-        long earliestMillis, long latestMillis, long minPosition, long maxPosition, Totals totals, Totals durable) {
+        long earliestMillis, long latestMillis, long minPosition, long maxPosition, Totals totals, Totals durable)
+        implements Comparable<IndexBlock> {
 
     /** The heap size of a reference with its totals. */
     static final int HEAP_BYTES = 144;
@@ -93,5 +94,11 @@ public record IndexBlock(
         return new IndexBlock(copy.position, copy.payloadBytes, isDirectory, firstSequence, lastSequence,
                 earliestMillis,
                 latestMillis, copy.minPosition, copy.maxPosition, totals, durable);
+    }
+
+    /** A position identifies a block. */
+    @Override
+    public int compareTo(IndexBlock other) {
+        return Long.compare(position, other.position);
     }
 }
