@@ -33,6 +33,7 @@ import java.util.Objects;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.BooleanSupplier;
 import java.util.function.Function;
 import java.util.function.LongFunction;
@@ -105,23 +106,45 @@ public final class MessageHttpRoutes {
                         + "': expected one of ack_requeue_true, ack_requeue_false, reject_requeue_true,"
                         + " reject_requeue_false");
         };
-        if (mode == GetMode.REQUEUE) {
-            return messages(call,
-                    maxBytes -> broker.get(call.actor(), call.virtualHost(), call.path("name"), count(call),
-                            mode, bytesToLoad(call), maxBytes, _ -> CompletableFuture.completedFuture(true)),
-                    views -> views, _ -> false, null);
+        var refused = new AtomicBoolean();
+        Fetcher fetcher = (maxBytes, recipient) -> broker.get(call.actor(), call.virtualHost(), call.path("name"),
+                count(call), mode, bytesToLoad(call), maxBytes, views -> {
+                    refused.set(lacksMemory(views, count(call), maxBytes));
+                    return refused.get() ? CompletableFuture.completedFuture(false) : recipient.apply(views);
+                });
+        try {
+            return mode == GetMode.REQUEUE
+                    ? messages(call, maxBytes -> fetcher.fetch(maxBytes, _ -> CompletableFuture.completedFuture(true)),
+                            views -> views, _ -> false, null)
+                    : consume(call, fetcher);
+        } catch (ApiException e) {
+            throw refused.get() ? call.exhausted(Resource.HTTP_RESPONSE_MEMORY) : e;
         }
-        return consume(call, mode);
+    }
+
+    /** A {@code get} whose messages return to their queue if they are fewer only because memory is short. */
+    private interface Fetcher {
+        CompletableFuture<List<MessageView>> fetch(
+                long maxBytes, Function<List<MessageView>, CompletableFuture<Boolean>> recipient);
+    }
+
+    /** Whether the user's share has ended a {@code get}, which its client would mistake for the end of the queue. */
+    private static boolean lacksMemory(List<MessageView> views, int count, long maxBytes) {
+        return maxBytes < MessageAdmin.MAX_PAGE_BYTES && views.size() < count && memoryBytes(views) >= maxBytes
+                && views.getLast().remaining() > 0;
+    }
+
+    private static long memoryBytes(List<MessageView> views) {
+        return views.stream().mapToLong(each -> each.message().memoryBytes()).sum();
     }
 
     /** Removes the messages only after the client has been sent them, so that an aborted response loses none. */
-    private ApiResponse consume(ApiRequest call, GetMode mode) {
+    private ApiResponse consume(ApiRequest call, Fetcher fetcher) {
         var fetched = new CompletableFuture<List<MessageView>>();
         var sent = new CompletableFuture<Boolean>();
         var settled = new CompletableFuture<Boolean>();
         ApiResponse.BodyWriter body = Objects.requireNonNull(messages(call, maxBytes -> {
-            broker.get(call.actor(), call.virtualHost(), call.path("name"), count(call), mode, bytesToLoad(call),
-                    maxBytes, views -> fetched.complete(views) ? sent : CompletableFuture.completedFuture(false))
+            fetcher.fetch(maxBytes, views -> fetched.complete(views) ? sent : CompletableFuture.completedFuture(false))
                     .whenComplete((_, failure) -> {
                         settled.complete(true);
                         if (failure != null) {
@@ -204,8 +227,7 @@ public final class MessageHttpRoutes {
                 loaded = call.await(read.apply(MessageAdmin.MAX_PAGE_BYTES));
             }
             T result = loaded;
-            memory.resize(spareBytes / 2
-                    + items.apply(result).stream().mapToLong(each -> each.message().memoryBytes()).sum());
+            memory.resize(spareBytes / 2 + memoryBytes(items.apply(result)));
             return respondChunked(memory, ApiResponse.JSON,
                     out -> ApiJson.writeItems(out, envelope == null ? null : envelope.apply(result),
                             items.apply(result),

@@ -384,6 +384,11 @@ public final class ApiRequest {
         return new Lease(shareOf(resource)).acquire(1, 0);
     }
 
+    /** Returns the 503 for a request that does not fit into its user's share. */
+    public ApiException exhausted(Resource resource) {
+        return ManagementShares.exhausted(shareOf(resource));
+    }
+
     private Share shareOf(Resource resource) {
         return shares.of(resource, ManagementShares.user(login().user().name()));
     }
