@@ -26,6 +26,9 @@ public final class BrokerJvm {
     /** The options that a test adds for {@code sluicemq}, unless it measures memory. */
     private static final List<String> SMALL = List.of("-Xmx256m", ChildJvm.QUICK_JIT);
 
+    /** Restores Netty's default, which the launcher disables. Benchmarks start their brokers with the launcher. */
+    private static final List<String> LEAK_DETECTION = List.of("-Dio.netty.leakDetection.level=simple");
+
     private static final List<String> LAUNCHER_OPTIONS = Checkout.launcherJvmOptions();
     private static final Path PROGRAM = Checkout.locationOf(Main.class);
 
@@ -54,7 +57,7 @@ public final class BrokerJvm {
     }
 
     private static List<String> options(List<String> first, List<String> second) {
-        return Stream.of(LAUNCHER_OPTIONS, first, second).flatMap(List::stream).toList();
+        return Stream.of(LAUNCHER_OPTIONS, LEAK_DETECTION, first, second).flatMap(List::stream).toList();
     }
 
     private static List<String> cacheOptions() throws IOException, InterruptedException {

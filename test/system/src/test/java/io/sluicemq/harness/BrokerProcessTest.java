@@ -21,6 +21,15 @@ class BrokerProcessTest {
         assertThat(BrokerJvm.probedCommand(List.of("-Xmx96m"))).containsSequence(launcher).contains("-Xmx96m");
     }
 
+    /** The last value of a system property applies. */
+    @Test
+    void shouldDetectLeaksAlthoughTheLauncherDoesNot() throws Exception {
+        for (List<String> command : List.of(BrokerProcess.serveCommand(), BrokerJvm.probedCommand(List.of()))) {
+            assertThat(command).filteredOn(each -> each.startsWith("-Dio.netty.leakDetection.level="))
+                    .last().isEqualTo("-Dio.netty.leakDetection.level=simple");
+        }
+    }
+
     /** By default, a JVM ignores a cache that it cannot use, and the build only becomes slower. */
     @Test
     void shouldStartFromTheSharedCache() throws Exception {
