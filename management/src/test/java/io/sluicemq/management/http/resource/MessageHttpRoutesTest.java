@@ -41,7 +41,8 @@ class MessageHttpRoutesTest {
     private final ManagementShares shares = new ManagementShares(new ResourceRegistry(), 32, 1 << 20);
     private final Share share = shares.of(Resource.HTTP_RESPONSE_MEMORY, ManagementShares.user("ann"));
     private final Message message =
-            new Message(null, "", "orders", List.of(), new byte[0], new byte[BODY_BYTES], false, 0, Message.NO_TTL, null);
+            new Message(null, "", "orders", List.of(), new byte[0], new byte[BODY_BYTES], false, 0, Message.NO_TTL,
+                    null);
 
     private int fetched;
     private boolean returnedToQueue;
