@@ -149,7 +149,9 @@ final class SegmentScanner {
         long limit = Math.min(at + WINDOW_BYTES, segment.end);
         at = skipUnwritten(skipStaleRecords(at, limit), limit);
         // A stale record may be corrupt, so only an intact record of this segment shows that a recycled file is in use.
-        while (at < limit && header().isRecycled() && !isIntactCandidate(at)) {
+        // The ID comes from the header, because a backup does not know the journal's yet.
+        long id = SegmentHeader.maskOf(header().journalId());
+        while (at < limit && header().isRecycled() && !(hasPlausibleHeader(at) && hasValidChecksum(at, at, id))) {
             at = skipUnwritten(at + JournalRecordFormat.ALIGNMENT, limit);
         }
         return at >= limit;
