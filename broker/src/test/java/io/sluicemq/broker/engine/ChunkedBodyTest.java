@@ -239,13 +239,14 @@ class ChunkedBodyTest {
         broker.engine.blockedPublishDisk().capacity(88 << 10);
         client.publishes(JournaledTestBroker.persistent("q", "first"));
         List<Boolean> outcomes = new ArrayList<>();
+        List<Upload> uploads = new ArrayList<>();
         for (int i = 0; i < 20; i++) {
             TestProducer producer = new TestProducer(client.loop);
-            upload(to("q", true), new byte[40_000], message -> {
+            uploads.add(upload(to("q", true), new byte[40_000], message -> {
                 Completion confirm = Completion.of(client.loop, error -> outcomes.add(error == null));
                 client.client.producers().publish(message, confirm, producer);
                 confirm.seal();
-            });
+            }));
         }
 
         for (int i = 0; i < 40; i++) {
@@ -255,7 +256,9 @@ class ChunkedBodyTest {
             }
         }
 
-        assertThat(outcomes).hasSize(20).contains(true, false);
+        // A message that is incomplete when the disk is sampled is rejected before it can be published.
+        assertThat(outcomes).hasSize(20 - (int) uploads.stream().filter(each -> each.error != null).count())
+                .contains(true, false);
         assertNothingLeft();
     }
 
