@@ -70,5 +70,44 @@
         </plugins>
       </build>
     </profile>
+    <profile>
+      <!-- Writes target/pit-reports. See CONTRIBUTING.md. -->
+      <id>mutation</id>
+      <build>
+        <plugins>
+          <plugin>
+            <groupId>org.pitest</groupId>
+            <artifactId>pitest-maven</artifactId>
+            <version>1.30.2</version>
+            <dependencies>
+              <dependency>
+                <groupId>org.pitest</groupId>
+                <artifactId>pitest-junit5-plugin</artifactId>
+                <version>1.2.3</version>
+              </dependency>
+            </dependencies>
+            <executions>
+              <execution>
+                <phase>test</phase>
+                <goals>
+                  <goal>mutationCoverage</goal>
+                </goals>
+                <configuration>
+                  <excludedGroups>extended</excludedGroups>
+                  <skipTests>false</skipTests>
+                  <parseSurefireConfig>false</parseSurefireConfig>
+                  <parseSurefireArgLine>false</parseSurefireArgLine>
+                  <argLine>-ea -XX:TieredStopAtLevel=1 ${test.jvm.flags}</argLine>
+                </configuration>
+              </execution>
+            </executions>
+          </plugin>
+        </plugins>
+      </build>
+      <properties>
+        <targetClasses>io.sluicemq.broker.flow.*</targetClasses>
+        <targetTests>io.sluicemq.broker.*Test,*.FlowScheduleIT</targetTests>
+      </properties>
+    </profile>
   </profiles>
 </project>
