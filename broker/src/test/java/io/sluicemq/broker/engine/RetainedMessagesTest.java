@@ -4,20 +4,29 @@ import static io.sluicemq.broker.engine.TestResumableClient.atLeastOnce;
 import static io.sluicemq.broker.engine.TestResumableClient.resume;
 import static io.sluicemq.broker.engine.TestResumableClient.toTopic;
 import static io.sluicemq.broker.engine.TestResumableClient.topicsBelow;
+import static io.sluicemq.broker.settings.AddressConfigKeys.ADDRESS_FULL_POLICY;
+import static io.sluicemq.broker.settings.AddressConfigKeys.MAX_SIZE_MESSAGES;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.sluicemq.api.auth.UserPrincipal;
+import io.sluicemq.api.consumer.Delivery;
 import io.sluicemq.api.message.AddressScope;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.session.RetainedMessages.Batch;
 import io.sluicemq.api.session.RetainedMessages.Snapshot;
 import io.sluicemq.api.topology.ServiceNames;
+import io.sluicemq.broker.engine.TestBroker.RecordingCallback;
 import io.sluicemq.broker.engine.TestBroker.TestConsumer;
+import io.sluicemq.broker.settings.AddressFullPolicy;
+import io.sluicemq.broker.settings.AddressRule;
+import io.sluicemq.broker.settings.AddressSettings;
 import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** The last message of each topic, and the snapshots in which a new subscription reads them. */
@@ -144,5 +153,40 @@ class RetainedMessagesTest {
 
         assertThat(read(open("#"))).containsExactly("own.a=visible");
         assertThat(read(open("other.#"))).isEmpty();
+    }
+
+    private static AddressRule blockAt(String address, long messages) {
+        return AddressRule.of(address).with(MAX_SIZE_MESSAGES, messages)
+                .with(ADDRESS_FULL_POLICY, AddressFullPolicy.BLOCK);
+    }
+
+    @ParameterizedTest
+    @CsvSource({"t, new, true", "t, '', true", "t, longer, false", "other, new, false"})
+    void shouldOnlyReplaceOrDeleteAMessageInAFullVirtualHost(String topic, String text, boolean passes) {
+        JournaledTestBroker.Setup setup = broker.setup;
+        broker = JournaledTestBroker.open(new JournaledTestBroker.Setup(2,
+                setup.config().withVirtualHostLimits(Map.of("/", blockAt("#", 1).limits())), setup.options()));
+        client = resume(broker, "c");
+        retain("t", "old");
+
+        assertThat(client.client.publishesConfirmed(retained(topic, text)).done).isEqualTo(passes);
+
+        assertThat(broker.queue(ServiceNames.RETAINED_QUEUE).account().parent().usedMessages()).isEqualTo(stored());
+    }
+
+    @Test
+    void shouldDeliverABlockedMessageToASubscriptionThatBeginsMeanwhile() {
+        var _ = broker.engine.addressSettings(new AddressSettings(List.of(blockAt("t", 1))));
+        TestConsumer early = client.receives(atLeastOnce("t"));
+        retain("t", "old");
+        RecordingCallback<Void> blocked = client.client.publishesConfirmed(retained("t", "new"));
+        assertThat(blocked.done).isFalse();
+        TestConsumer late = resume(broker, "late").receives(atLeastOnce("t"));
+
+        early.settles(0, Delivery.Outcome.ACCEPTED);
+
+        blocked.result();
+        assertThat(early.texts()).containsExactly("old", "new");
+        assertThat(late.texts()).containsExactly("new");
     }
 }

@@ -19,11 +19,12 @@ import io.sluicemq.testkit.ManualLoop;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
+import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
-/** The decisions of a permit, without a protocol. The tests of AMQP 0-9-1 cover their frames and channel pools. */
+/** The decisions of a permit, without a protocol. */
 class ConnectionPermitTest {
 
     private static final int KIB = 1024;
@@ -45,6 +46,9 @@ class ConnectionPermitTest {
         boolean congested;
         boolean consumes;
         boolean requestsTimeOut;
+        long transactionBytes;
+        int producers;
+        int inputChecks;
         Runnable resume;
         List<WaitReason> pauses = List.of();
         String notice;
@@ -81,7 +85,14 @@ class ConnectionPermitTest {
         }
 
         @Override
-        public void checkInput() {}
+        public void checkInput() {
+            inputChecks++;
+        }
+
+        @Override
+        public int producerCount() {
+            return producers;
+        }
 
         @Override
         public WaitReason congestion(Runnable action) {
@@ -116,7 +127,7 @@ class ConnectionPermitTest {
 
         @Override
         public long transactionBytes() {
-            return 0;
+            return transactionBytes;
         }
 
         @Override
@@ -149,6 +160,23 @@ class ConnectionPermitTest {
 
         void park(int bytes) {
             park(bytes, bytes);
+        }
+
+        void confirmFlow() {
+            loop.run(control()::onFlowConfirmed);
+        }
+
+        void closeChannel() {
+            closedWith = new BrokerError.Unavailable("closed");
+            loop.run(control()::onClosed);
+        }
+
+        /** Publishes a message that is not parked. */
+        void publishTo(String exchange, String key, int queues) {
+            loop.run(() -> {
+                control().beforePublish(RouteProbe.of(exchange, key));
+                control().afterPublish(RouteProbe.of(exchange, key), () -> queues, false);
+            });
         }
 
         void unpark(int bytes) {
@@ -473,5 +501,269 @@ class ConnectionPermitTest {
 
         assertThat(discarded).containsExactly("shared");
         assertThat(connection.notice).isNull();
+    }
+
+    @Test
+    void shouldApplyTheBudgetForInputAfterEachRead() {
+        permit.onReadProcessed();
+        permit.onInputWait(true);
+
+        assertThat(connection.inputChecks).isOne();
+        assertThat(connection.pauses).containsExactly(WaitReason.INPUT_MEMORY);
+    }
+
+    @Test
+    void shouldEndTheReadPauseOfAThrottledProducerThatCloses() {
+        Client client = new Client(FlowSupport.NONE);
+        client.alone = true;
+        client.throttle();
+
+        client.closeChannel();
+
+        assertThat(connection.pauses).isEmpty();
+    }
+
+    @Test
+    void shouldStopAtTheLimitOnMessagesAndCancelTheTimeoutOnClose() {
+        Client client = new Client(FlowSupport.SIGNAL_WITH_TIMEOUT);
+        IntStream.range(0, 255).forEach(_ -> client.park(1));
+        assertThat(client.flows).isEmpty();
+        client.park(1);
+        assertThat(loop.pendingTimers()).isOne();
+
+        client.closeChannel();
+
+        assertThat(client.flows).containsExactly(false);
+        assertThat(loop.pendingTimers()).isZero();
+    }
+
+    @Test
+    void shouldAllowAPublishAfterAStopTimeoutOnlyBelowTheLimit() {
+        Client stopped = new Client(FlowSupport.SIGNAL_WITH_TIMEOUT);
+        Client other = new Client(FlowSupport.NONE);
+        stopped.park(1);
+        other.park(SHARE - 2);
+        other.park(1);
+        advanceMillis(25_000);
+        assertThat(stopped.flows).containsExactly(false);
+
+        other.unpark(1);
+
+        assertThat(stopped.flows).containsExactly(false, true);
+    }
+
+    @Test
+    void shouldPauseOnceForASecondBeforeItRejects() {
+        action = UncooperativeProducerAction.REJECT;
+        connection.producers = 1;
+        Client client = new Client(FlowSupport.NONE);
+        client.park(SHARE);
+        assertThat(permit.refuseParking(client)).isNull();
+        client.publishTo("", "unroutable", 0);
+        assertThat(permit.refuseParking(client)).isNull();
+        connection.producers = 2;
+
+        client.park(1);
+        advanceMillis(999);
+        assertThat(connection.pauses).isNotEmpty();
+        advanceMillis(1);
+
+        assertThat(connection.pauses).isEmpty();
+        assertThat(permit.refuseParking(client)).isNotNull();
+    }
+
+    @Test
+    void shouldRejectAProducerThatIgnoresItsStop() {
+        Client client = new Client(FlowSupport.WINDOW);
+        client.park((int) ConnectionPermit.LARGE_WINDOW_BYTES);
+        assertThat(permit.exceedsParkingLimit(client)).isFalse();
+
+        client.park(1);
+
+        assertThat(permit.exceedsParkingLimit(client)).isTrue();
+    }
+
+    @Test
+    void shouldPauseAtFourTimesTheLimitForThePublishesOfClosedChannels() {
+        action = UncooperativeProducerAction.CLOSE_CHANNEL;
+        Client closed = new Client(FlowSupport.NONE);
+        Client open = new Client(FlowSupport.NONE);
+        closed.park(3 * SHARE);
+        open.park(SHARE);
+        assertThat(open.isOpen()).isTrue();
+        assertThat(connection.pauses).isEmpty();
+
+        closed.park(1);
+
+        assertThat(connection.pauses).containsExactly(WaitReason.FULL_ADDRESS);
+        assertThat(loop.pendingTimers()).isZero();
+    }
+
+    @Test
+    void shouldShortenTheLastSliceAndCancelItWhenThePauseEnds() {
+        Client client = new Client(FlowSupport.NONE);
+        client.park(SHARE + 1);
+        client.park(3 * SHARE - 10);
+        advanceMillis(500);
+        client.park(9);
+        assertThat(connection.pauses).isEmpty();
+        client.park(1);
+        assertThat(connection.pauses).isNotEmpty();
+
+        client.unpark(3 * SHARE);
+        client.unpark(SHARE);
+
+        assertThat(loop.pendingTimers()).isZero();
+    }
+
+    @ParameterizedTest
+    @CsvSource({"0, false", "1, true"})
+    void shouldCountParkedAndUncommittedBytesAgainstAnAnnouncedBody(int excess, boolean pauses) {
+        new Client(FlowSupport.NONE).park(KIB);
+        connection.transactionBytes = 2 * KIB;
+        raiseAlarm();
+
+        permit.onBodyAnnounced("", "q", true, SHARE - 3 * KIB + excess);
+
+        assertThat(connection.pauses).hasSize(pauses ? 1 : 0);
+    }
+
+    @Test
+    void shouldPauseAfterTheMessageWithWhichATransactionExceedsTheLimit() {
+        connection.transactionBytes = SHARE + 1;
+        raiseAlarm();
+
+        new Client(FlowSupport.NONE).publish(KIB, true);
+
+        assertThat(connection.pauses).containsExactly(WaitReason.ALARM);
+    }
+
+    @Test
+    void shouldLimitTheBytesThatCreditParksDuringAnAlarm() {
+        Client link = new Client(FlowSupport.CREDIT);
+        raiseAlarm();
+        link.park(SHARE);
+        assertThat(connection.pauses).isEmpty();
+
+        link.park(1);
+
+        assertThat(connection.pauses).containsExactly(WaitReason.ALARM);
+    }
+
+    // ---- channels that may be in a pool
+
+    @ParameterizedTest
+    @CsvSource({"'', other", "exchange, q", "'', q"})
+    void shouldKeepAChannelActiveUpToHalfOfTheLimitOnceThereIsAnotherDestination(String exchange, String key) {
+        connection.shareBytes = 1024 * KIB;
+        Client channel = new Client(FlowSupport.SIGNAL);
+        channel.park(256 * KIB);
+        assertThat(channel.flows).containsExactly(false);
+        boolean overtakes = exchange.isEmpty() && key.equals("q");
+
+        (overtakes ? channel : new Client(FlowSupport.SIGNAL)).publishTo(exchange, key, 1);
+        assertThat(channel.flows).containsExactly(false, true);
+        channel.park(256 * KIB);
+        assertThat(channel.flows).containsExactly(false, true);
+        channel.park(1);
+        channel.unpark(256 * KIB);
+        assertThat(channel.flows).containsExactly(false, true, false);
+        channel.unpark(1);
+
+        assertThat(channel.flows).containsExactly(false, true, false, true);
+    }
+
+    private Client pooledChannel() {
+        Client channel = new Client(FlowSupport.SIGNAL);
+        channel.publishTo("", "other", 1);
+        channel.park(1);
+        return channel;
+    }
+
+    /** Returns three channels that a survey has just stopped. */
+    private List<Client> startSurvey() {
+        List<Client> pool = List.of(pooledChannel(), pooledChannel(), pooledChannel());
+        pool.getFirst().park(SHARE / 2);
+        assertThat(pool).noneMatch(Client::isFlowActive);
+        return pool;
+    }
+
+    private void assertResumesNext(List<Client> pool, Client... expected) {
+        advanceMillis(19);
+        assertThat(pool).noneMatch(Client::isFlowActive);
+        advanceMillis(1);
+        assertThat(pool).filteredOn(Client::isFlowActive).containsExactly(expected);
+        List.of(expected).forEach(Client::confirmFlow);
+    }
+
+    /** Finds a blocked thread on the first channel, one that is not blocked on the second, and none on the third. */
+    private List<Client> completeSurvey() {
+        List<Client> pool = startSurvey();
+        advanceMillis(1000);
+        pool.forEach(Client::confirmFlow);
+        assertResumesNext(pool, pool.get(0));
+        pool.get(0).park(1);
+        pool.get(0).confirmFlow();
+        assertResumesNext(pool, pool.get(1));
+        pool.get(1).publishTo("", "other", 1);
+        pool.get(1).confirmFlow();
+        assertResumesNext(pool, pool.get(2));
+        advanceMillis(99);
+        assertThat(pool.get(2).isFlowActive()).isTrue();
+        advanceMillis(1);
+        pool.get(2).confirmFlow();
+        assertResumesNext(pool, pool.get(1), pool.get(2));
+        assertThat(loop.pendingTimers()).isZero();
+        return pool;
+    }
+
+    @Test
+    void shouldRepeatASurveyAfterManyBlockedPublishesOnActiveChannels() {
+        List<Client> pool = completeSurvey();
+        IntStream.range(0, 64).forEach(_ -> pool.get(1).park(1));
+        assertThat(pool).filteredOn(Client::isFlowActive).hasSize(2);
+
+        pool.get(1).park(1);
+
+        assertThat(pool).noneMatch(Client::isFlowActive);
+    }
+
+    @Test
+    void shouldStopAnyChannelInTheLastEighthOfTheLimit() {
+        Client channel = completeSurvey().get(1);
+        channel.park(SHARE * 7 / 8 - SHARE / 2 - 4);
+        assertThat(channel.isFlowActive()).isTrue();
+
+        channel.park(1);
+
+        assertThat(channel.isFlowActive()).isFalse();
+    }
+
+    @Test
+    void shouldRestartASurveyForANewChannelWithoutTheClosedOnes() {
+        List<Client> pool = startSurvey();
+        pool.get(1).confirmFlow();
+        pool.get(2).confirmFlow();
+        pool.get(0).closeChannel();
+        assertThat(loop.pendingTimers()).isOne();
+
+        Client late = pooledChannel();
+        assertThat(loop.pendingTimers()).isZero();
+        late.confirmFlow();
+
+        assertResumesNext(List.of(pool.get(1), pool.get(2), late), pool.get(1));
+        permit.close();
+        assertThat(loop.pendingTimers()).isZero();
+    }
+
+    @Test
+    void shouldEndASurveyWhenHalfOfTheParkedBytesAreAdmitted() {
+        List<Client> pool = startSurvey();
+        pool.forEach(Client::confirmFlow);
+
+        pool.getFirst().unpark(SHARE / 2);
+
+        assertThat(pool).allMatch(Client::isFlowActive);
+        assertThat(loop.pendingTimers()).isZero();
     }
 }
