@@ -12,8 +12,7 @@
   <description>Tests and campaigns of a complete broker: load, crashes, hostile input and the console.</description>
   <properties>
     <!-- Checking 100 MiB messages needs the optimizing compiler. -->
-    <!-- Escape analysis would hide new allocations from MessageCostTest. -->
-    <test.jit>${test.jit.optimizing} -XX:-DoEscapeAnalysis</test.jit>
+    <test.jit>${test.jit.optimizing}</test.jit>
     <integration.forks>3</integration.forks>
     <axe-core.version>4.11.1</axe-core.version>
     <!-- Optional directory for screenshots. -->

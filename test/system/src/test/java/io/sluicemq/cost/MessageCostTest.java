@@ -2,24 +2,26 @@ package io.sluicemq.cost;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import com.sun.management.HotSpotDiagnosticMXBean;
 import com.sun.management.ThreadMXBean;
 import io.sluicemq.api.admin.Counter;
 import io.sluicemq.broker.observe.metrics.BrokerCounters;
 import io.sluicemq.harness.DeterministicBroker;
 import io.sluicemq.protocol.amqp091.codec.RawFrames;
 import io.sluicemq.testkit.Checkout;
+import io.sluicemq.testkit.ChildJvm;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.lang.management.ManagementFactory;
 import java.net.Socket;
 import java.nio.file.Files;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
 import java.util.function.ToDoubleFunction;
 import java.util.stream.Collectors;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /**
@@ -27,9 +29,12 @@ import org.junit.jupiter.api.Test;
  * round, a producer sends a batch of 1 KiB messages and a consumer acknowledges each. The producer, the queue and the
  * consumer are on three loops. The counts are those of the median round, so they exclude start-up and checkpoints.
  */
+@Tag("full")
 class MessageCostTest {
 
     private static final String TABLE = "test/message-costs";
+
+    private static final List<String> OPTIONS = List.of("-Xint", "-ea", "-Xmx256m", "-XX:-UseCompactObjectHeaders");
 
     private static final int ROUNDS = 9;
     private static final int BATCH = 10;
@@ -51,8 +56,18 @@ class MessageCostTest {
         }
     }
 
+    /** Allocations vary with what a JVM has run and compiled before, so the interpreter of a new JVM counts them. */
     @Test
-    void shouldCostWhatTheTableRecords() throws IOException {
+    void shouldCostWhatTheTableRecords() throws Exception {
+        List<String> command = new ArrayList<>(ChildJvm.command(MessageCostTest.class));
+        command.addAll(command.indexOf(MessageCostTest.class.getName()), OPTIONS);
+        try (ChildJvm child = ChildJvm.start(new ProcessBuilder(command), ChildJvm.newLog())) {
+            assertThat(child.awaitExit(Duration.ofMinutes(3))).isTrue();
+            assertThat(child.exitCode()).withFailMessage(child::log).isZero();
+        }
+    }
+
+    public static void main(String[] arguments) throws IOException {
         Map<String, Cost> table = Files.readAllLines(Checkout.root().resolve(TABLE)).stream()
                 .filter(line -> !line.startsWith("#"))
                 .map(line -> line.split(" +"))
@@ -74,12 +89,8 @@ class MessageCostTest {
     }
 
     private static void compare(String name, Cost recorded, Cost actual, List<String> findings) {
-        if (hasOption("UseCompressedOops", "true")) {
-            // The optimizing compiler removes allocations, so a fall is evidence only without it.
-            double fall = hasOption("TieredStopAtLevel", "1") ? CLEAR_FALL_BYTES : Double.MAX_VALUE;
-            compare(name + ": allocated bytes", recorded.allocatedBytes, actual.allocatedBytes, ALLOWED_GROWTH_BYTES,
-                    fall, findings);
-        }
+        compare(name + ": allocated bytes", recorded.allocatedBytes, actual.allocatedBytes, ALLOWED_GROWTH_BYTES,
+                CLEAR_FALL_BYTES, findings);
         compare(name + ": hops", recorded.hops, actual.hops, 0, 0, findings);
         compare(name + ": journal bytes", recorded.journalBytes, actual.journalBytes, 0, 0, findings);
     }
@@ -89,11 +100,6 @@ class MessageCostTest {
         if (actual > recorded + growth || actual < recorded - fall) {
             findings.add(count + (actual > recorded ? " grew" : " fell") + " from " + recorded + " to " + actual);
         }
-    }
-
-    private static boolean hasOption(String name, String value) {
-        return ManagementFactory.getPlatformMXBean(HotSpotDiagnosticMXBean.class).getVMOption(name).getValue()
-                .equals(value);
     }
 
     private static Cost measure(ProtocolScript script, boolean persistent) throws IOException {
