@@ -343,7 +343,7 @@ public final class SessionProducers
             }
             return result;
         }
-        if (route.size() > 0) {
+        if (route.size() > 0 && message.duplicateId() == null) {
             message.hiddenKeys(List.of()); // message memory does not count them
         }
         if (route.isDelayed() && message.notBeforeMillis() == 0) {
@@ -374,6 +374,7 @@ public final class SessionProducers
         }
         if (route.size() > 0 && message.duplicateId() != null) {
             flow.publisher().duplicates().scope(message, route, session.user());
+            message.hiddenKeys(List.of()); // only now, because they are part of the ID's scope
         }
         if (route.size() == 0 && countsUnrouted) {
             hadUnrouted = true;

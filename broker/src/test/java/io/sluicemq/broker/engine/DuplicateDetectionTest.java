@@ -244,6 +244,21 @@ class DuplicateDetectionTest {
     }
 
     @Test
+    void shouldNotWithholdAMessageFromTheQueuesOfItsHiddenKeys() {
+        client.declaresDurable("q", Map.of());
+        client.declaresDurable("other", Map.of());
+        publish("a");
+
+        for (int i = 0; i < 2; i++) {
+            Message message = message("q", "a").hiddenKeys(List.of("other"));
+            client.publishes(message);
+            assertThat(message.hiddenKeys()).isEmpty();
+        }
+
+        assertThat(client.depth("other")).isOne();
+    }
+
+    @Test
     void shouldForgetTheIdsOfADeletedNonDurableQueue() {
         client = new TestBroker(2).connect(1);
         for (int i = 0; i < 2; i++) {
