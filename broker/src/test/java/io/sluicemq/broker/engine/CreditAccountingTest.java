@@ -478,4 +478,16 @@ class CreditAccountingTest {
 
         assertThat(link.sends(MESSAGE).done).isFalse();
     }
+
+    @Test
+    void shouldKeepWaitingWhenAnotherLimitIsStillReached() {
+        configure(blocks("q", 2));
+        IntStream.range(0, 2).forEach(_ -> client.publishes(MESSAGE));
+        link.asks(5, SIZE);
+
+        configure(blocks("q", 1));
+
+        assertThat(link.credit).isZero();
+        assertThat(link.line.isRequestPending()).isTrue();
+    }
 }

@@ -365,9 +365,13 @@ class DeadLetterRoutingTest {
     }
 
     @ParameterizedTest
-    @CsvSource({"4096, 3, true", "4095, 3, false", "4096, 2, false"})
-    void shouldShareTheBodyOfAMessageWithThreeQueues(int bodyBytes, int queues, boolean shared) {
-        client.declaresDurable("dead", Map.of());
+    @CsvSource({"4096, 3, true, true", "4095, 3, true, false", "4096, 2, true, false", "4096, 3, false, false"})
+    void shouldShareTheBodyOfAMessageWithThreeQueues(int bodyBytes, int queues, boolean durable, boolean shared) {
+        if (durable) {
+            client.declaresDurable("dead", Map.of());
+        } else {
+            client.declares("dead", Map.of());
+        }
         List<String> sources = List.of("q", "r", "s").subList(0, queues);
         sources.forEach(queue -> bind(queue, to("dead")));
         client.publishes(persistent("amq.fanout", "", "x".repeat(bodyBytes)));

@@ -3,6 +3,7 @@ package io.sluicemq.broker.engine;
 import static io.sluicemq.broker.engine.TestBroker.message;
 import static io.sluicemq.broker.engine.TestBroker.persistent;
 import static io.sluicemq.broker.settings.AddressConfigKeys.ADDRESS_FULL_POLICY;
+import static io.sluicemq.broker.settings.AddressConfigKeys.BLOCK_TIMEOUT;
 import static io.sluicemq.broker.settings.AddressConfigKeys.MAX_PUBLISH_RATE;
 import static io.sluicemq.broker.settings.AddressConfigKeys.MAX_SIZE_MESSAGES;
 import static io.sluicemq.broker.settings.AddressConfigKeys.UNCOOPERATIVE_PRODUCERS;
@@ -739,5 +740,59 @@ class PublishAdmissionTest {
         client.closes();
 
         assertThat(count(Counter.INPUT_BYTES)).isZero();
+    }
+
+    @Test
+    void shouldCountABlockedProducerAndCancelItsTimeoutWhenItCloses() {
+        configure(limit("q", 1, AddressFullPolicy.BLOCK).with(BLOCK_TIMEOUT, Duration.ofSeconds(10)));
+        send(message("", "q", "first"));
+        RecordingCallback<Void> blocked = send(message("", "q", "blocked"));
+        int timers = client.loop.pendingTimers();
+
+        client.does(client.producers()::abortBlockedPublishes);
+
+        assertThat(blocked.error()).isNotNull();
+        assertThat(client.loop.pendingTimers()).isLessThan(timers);
+        assertThat(count(Counter.PRODUCER_BLOCKS)).isOne();
+    }
+
+    @Test
+    void shouldEndThePauseForTheSpoolWhenTheJournalIsFull() {
+        spoolForFullQueue();
+        broker.pauseDisk();
+        IntStream.range(0, 4).forEach(_ -> send(message("", "q", "x".repeat(70_000))));
+        List<String> resumed = new ArrayList<>();
+        client.does(() -> flow.congestion(() -> resumed.add("resumed")));
+        assertThat(flow.isResourceAlarmActive()).isFalse();
+
+        client.does(() -> alarms.diskAlarm("disk", false));
+
+        assertThat(resumed).hasSize(1);
+        assertThat(flow.isResourceAlarmActive()).isTrue();
+    }
+
+    @Test
+    void shouldFormOneLineForEachFullQueueOfAProducerThatOrdersPerTopic() {
+        subscribe("q", "a.*");
+        subscribe("free", "a.2");
+        configure(limit("q", 1, AddressFullPolicy.BLOCK));
+        producer.ordersPerTopic = true;
+        send(message("amq.topic", "a.0", "first")).result();
+
+        send(message("amq.topic", "a.1", "1"));
+        send(message("amq.topic", "a.2", "2"));
+
+        assertThat(flow.admission().blockedRequests()).hasSize(2);
+        assertThat(flow.admission().waits()).hasSize(1);
+    }
+
+    @Test
+    void shouldChargeTheCopiesOfAMessageWithAnIdOnce() {
+        client.binds("amq.fanout", "q");
+        client.binds("amq.fanout", "free");
+
+        send(message("amq.fanout", "", "x".repeat(10_000)).duplicateId(DuplicateId.of("id"))).result();
+
+        assertThat(broker.messageBytes()).isBetween(10_000L, 15_000L);
     }
 }

@@ -766,4 +766,32 @@ class ConnectionPermitTest {
         assertThat(pool).allMatch(Client::isFlowActive);
         assertThat(loop.pendingTimers()).isZero();
     }
+
+    @Test
+    void shouldAwaitOneConfirmationForEachChangeOfFlow() {
+        List<Client> pool = startSurvey();
+        Client channel = pool.getFirst();
+        loop.run(channel::throttle);
+        pool.forEach(Client::confirmFlow);
+        advanceMillis(20);
+        loop.run(channel::unthrottle);
+        channel.park(1);
+
+        channel.confirmFlow();
+        assertThat(loop.pendingTimers()).isZero();
+        channel.confirmFlow();
+
+        assertThat(loop.pendingTimers()).isOne();
+    }
+
+    @Test
+    void shouldNotCountAPublishBeforeTheFirstParkedOneAsOtherTraffic() {
+        action = UncooperativeProducerAction.REJECT;
+        Client client = new Client(FlowSupport.NONE);
+        client.publishTo("", "q", 1);
+
+        client.park(SHARE + 1);
+
+        assertThat(permit.refuseParking(client)).isNull();
+    }
 }
