@@ -7,7 +7,7 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
- * What a connection may send. The broker computes it, and the protocol translates it into read pauses and frames. Each
+ * A connection's input limit. The broker computes it, and the protocol translates it into read pauses and frames. Each
  * producer receives its own part as {@link ClientProducer#stopReason}. A session has one permit, whose values change.
  */
 @LoopOwned

@@ -12,7 +12,7 @@ import org.agrona.collections.Long2LongHashMap;
 import org.agrona.collections.LongHashSet;
 import org.jspecify.annotations.Nullable;
 
-/** What one loop's queues know of the records of a search. The loop fills it, and then the journal's thread reads it. */
+/** The copy descriptions of one loop's live records. The loop fills them in, and the journal's thread reads them. */
 final class CopyDescriptions {
 
     private static final long MISSING = -1;

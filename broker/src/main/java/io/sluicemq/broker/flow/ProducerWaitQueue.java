@@ -47,7 +47,7 @@ final class ProducerWaitQueue extends AbstractCollection<AdmissionRequest> {
         private final ArrayDeque<AdmissionRequest> requests = new ArrayDeque<>(2);
         private Object[] keys;
         private int predecessors;
-        /** What last blocked a request of this run or, until then, its predecessor. */
+        /** The condition that last blocked a request of this run; initially that of its predecessor. */
         private UnmetCondition cause;
         /** Null until the first request has no predecessor and has failed a condition. */
         private @Nullable BlockedRequest blocked;

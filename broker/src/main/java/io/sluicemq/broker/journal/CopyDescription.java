@@ -5,7 +5,7 @@ import java.util.LinkedHashMap;
 import java.util.Map;
 
 /**
- * What the copy of a message states about itself, because compaction deletes the commits and the records of offsets
+ * The metadata of a message's copy, which is needed because compaction deletes the commit and stream offset records
  * (decision 0411). Only a repair reads it.
  *
  * <pre>

@@ -37,7 +37,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** What a producer's credit reserves in each account, also for messages that differ from the expected ones. */
+/** The capacity that a producer's credit reserves in each account, also for unexpected messages. */
 class CreditAccountingTest {
 
     private static final Message MESSAGE = message("", "q", "x".repeat(100));

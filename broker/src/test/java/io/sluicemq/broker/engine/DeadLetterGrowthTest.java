@@ -21,7 +21,7 @@ import java.util.stream.IntStream;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
-/** What the broker adds by dead-lettering stops at the share of its holder. */
+/** Dead letters cannot grow a holder's usage beyond its share. */
 @Tag("full")
 class DeadLetterGrowthTest {
 

@@ -37,7 +37,7 @@ import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.EnumSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** What a dead letter records, and when it is held, dropped or made to wait for its target. */
+/** The metadata of a dead letter, and the cases in which it is held, dropped or blocked by its target. */
 class DeadLetterRoutingTest {
 
     private static final Map<String, Object> TO_FANOUT = Map.of("x-dead-letter-exchange", "amq.fanout");

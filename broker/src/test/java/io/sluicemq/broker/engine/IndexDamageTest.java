@@ -45,7 +45,7 @@ class IndexDamageTest {
             .withMemory(256 << 10).withAddressSettings(new AddressSettings(
                     List.of(AddressRule.of("classic").with(AddressConfigKeys.HISTORY_MAX_AGE, Duration.ofDays(1)))));
 
-    /** What finds the damage. */
+    /** The operation that detects the corruption. */
     enum Finder {
         CONSUMER,
         START,

@@ -41,7 +41,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** What a publish is charged while it waits, and what {@code why} says about it. */
+/** The memory charge of a blocked publish, and its report in {@code why}. */
 class WaitingPublishTest {
 
     /** More than a producer may keep in memory together with another, and more than a batch. */

@@ -28,7 +28,7 @@ final class ProducerPermit implements ClientProducer.Control {
 
     private long countedBytes;
     private int countedMessages;
-    /** What the latest publish has added to {@link #countedBytes}; negative if it was not parked. */
+    /** The bytes that the latest publish added to {@link #countedBytes}; negative if it was not parked. */
     private long latestParkedBytes = -1;
     private boolean blocked;
     private boolean throttled;

@@ -72,7 +72,7 @@ public final class SessionFlow implements ConnectionPermit.Session, InputBudget.
         void abortHolders();
     }
 
-    /** What the sessions of one loop share. */
+    /** The services that all sessions of one loop use. */
     public record Shared(LoopTasks tasks, LoopStorage storage, LoopMemoryTracker memory, LoopMetrics metrics,
             SpoolReader reader, LogRateLimiter logLimiter) {}
 

@@ -31,7 +31,7 @@ public final class Amqp091LinkCodec {
     private static final int MAX_NODE_BYTES = 512;
 
     /**
-     * What the peer accepts.
+     * The peer's limits on a published message.
      *
      * @param user the only user-id that it accepts; null for none
      * @param frameMax in bytes, including the framing

@@ -21,7 +21,7 @@ public final class InboundFlowControl {
     private static final long MAX_PARTIAL_BYTES = 16L << 20;
 
     private static final int MAX_READ_BYTES = 64 << 10;
-    /** The size of a read that no permit covers: before the login, or one that was under way at a pause. */
+    /** The size of a read that no permit covers: one before the login, or one in flight when input pauses. */
     private static final int MIN_READ_BYTES = 4096;
 
     private final ProtocolConnection connection;
