@@ -135,12 +135,16 @@ final class LeadershipController {
         return elections.get();
     }
 
-    /** Returns the ID of the most up-to-date working follower, preferring those with disk space. */
+    /**
+     * Returns the ID of a working follower, preferring those with disk space and then the one that started last. A
+     * rolling restart has already passed that node, so it moves the leader at most twice.
+     */
     Optional<String> successor(RaftMember raft) {
         String self = local.report().memberId();
         return raft.membership().memberIds().stream()
                 .filter(id -> !id.equals(self) && monitor.latest(MemberIdentity.nodeOf(id)).votesAs(id))
                 .max(Comparator.comparing((String id) -> !diskSpace().isLow(monitor.latest(MemberIdentity.nodeOf(id))))
+                        .thenComparingLong(id -> -monitor.latest(MemberIdentity.nodeOf(id)).uptimeMillis())
                         .thenComparingLong(raft::syncedIndex));
     }
 

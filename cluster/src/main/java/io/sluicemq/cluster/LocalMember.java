@@ -75,6 +75,7 @@ final class LocalMember implements RaftEvents, ReplicaListener {
     /** Ratis binds the port only while it runs. A reload does not move it. */
     private final InetSocketAddress consensusAddress;
 
+    private final long startNanos = System.nanoTime();
     private final ElectionBackOff backOff = new ElectionBackOff();
     private final AtomicBoolean markerAdvanced = new AtomicBoolean();
     private final LogRateLimiter catchUpLog = new LogRateLimiter(TimeUnit.SECONDS.toNanos(10));
@@ -505,7 +506,8 @@ final class LocalMember implements RaftEvents, ReplicaListener {
                 options.get().version(),
                 server == null ? MemberGenerations.NONE : server.generations(),
                 options.get().maxRecordVersion(),
-                listener.clientUri());
+                listener.clientUri(),
+                TimeUnit.NANOSECONDS.toMillis(System.nanoTime() - startNanos));
     }
 
     private Duration joinTimeout() {

@@ -2,7 +2,6 @@ package io.sluicemq.cluster;
 
 import io.sluicemq.api.admin.ClusterStatus.NodeState;
 import io.sluicemq.base.LogEvent;
-import io.sluicemq.cluster.net.NodeConnection;
 import io.sluicemq.cluster.net.NodeNetwork;
 import io.sluicemq.cluster.net.NodePayload;
 import io.sluicemq.cluster.net.NodeRequest;
@@ -90,15 +89,7 @@ final class NodeMonitor implements AutoCloseable {
     /** Asks a node for its report now. */
     NodeReport query(String node) {
         Probe probe = probes.get(node);
-        if (probe == null) {
-            return latest(node);
-        }
-        long start = System.nanoTime();
-        try {
-            return probe.update(start, NodeReport.decode(network.call(node, NodeRequest.STATUS, new byte[0])));
-        } catch (IOException e) {
-            return probe.update(start, NodeReport.unreachable(NodePayload.describe(e), probe.report.appliedIndex()));
-        }
+        return probe == null ? latest(node) : probe.query();
     }
 
     @Override
@@ -121,19 +112,20 @@ final class NodeMonitor implements AutoCloseable {
         private void run() {
             try {
                 while (true) {
-                    long start = System.nanoTime();
-                    try (NodeConnection connection = network.connect(node)) {
-                        for (;; start = System.nanoTime()) {
-                            update(start, NodeReport.decode(connection.call(NodeRequest.STATUS, new byte[0])));
-                            Thread.sleep(INTERVAL);
-                        }
-                    } catch (IOException e) {
-                        update(start, NodeReport.unreachable(NodePayload.describe(e), report.appliedIndex()));
-                        Thread.sleep(INTERVAL);
-                    }
+                    query();
+                    Thread.sleep(INTERVAL);
                 }
             } catch (InterruptedException e) {
                 Thread.currentThread().interrupt();
+            }
+        }
+
+        NodeReport query() {
+            long start = System.nanoTime();
+            try {
+                return update(start, NodeReport.decode(network.callIdempotent(node, NodeRequest.STATUS, new byte[0])));
+            } catch (IOException e) {
+                return update(start, NodeReport.unreachable(NodePayload.describe(e), report.appliedIndex()));
             }
         }
 

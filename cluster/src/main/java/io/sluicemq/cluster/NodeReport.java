@@ -19,6 +19,7 @@ import java.util.Optional;
  * @param generations the members' generations as far as the node knows them
  * @param maxRecordVersion the highest record version that the node reads
  * @param clientUri see {@link ClusterListener#clientUri}
+ * @param uptimeMillis the time since the node started; the maximum for a release that does not report it
  */
 record NodeReport(
         NodeState state,
@@ -34,13 +35,14 @@ record NodeReport(
         String version,
         MemberGenerations generations,
         int maxRecordVersion,
-        String clientUri) {
+        String clientUri,
+        long uptimeMillis) {
 
     /** Stands in for a missing report; {@code applied} is the last index that the node is known to have applied. */
     static NodeReport unreachable(String problem, long applied) {
         return new NodeReport(
                 NodeState.UNREACHABLE, problem, "", "", false, false, applied, -1, List.of(), -1, "",
-                MemberGenerations.NONE, -1, "");
+                MemberGenerations.NONE, -1, "", Long.MAX_VALUE);
     }
 
     /** Returns whether the node is the given member and can vote. */
@@ -81,6 +83,7 @@ record NodeReport(
             out.write(known);
             out.writeInt(maxRecordVersion);
             out.writeUTF(clientUri);
+            out.writeLong(uptimeMillis);
         });
     }
 
@@ -102,7 +105,8 @@ record NodeReport(
                     in.readUTF(),
                     MemberGenerations.decode(in.readNBytes(in.readInt())),
                     in.readInt(),
-                    in.readUTF());
+                    in.readUTF(),
+                    in.available() > 0 ? in.readLong() : Long.MAX_VALUE);
         } catch (IllegalArgumentException e) {
             throw new IOException("unknown node state", e);
         }

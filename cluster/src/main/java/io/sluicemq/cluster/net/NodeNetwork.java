@@ -4,9 +4,11 @@ import io.sluicemq.base.LogEvent;
 import io.sluicemq.base.LogRateLimiter;
 import java.io.IOException;
 import java.net.BindException;
+import java.net.ConnectException;
 import java.net.InetSocketAddress;
 import java.net.ServerSocket;
 import java.net.Socket;
+import java.net.SocketTimeoutException;
 import java.nio.channels.SocketChannel;
 import java.security.GeneralSecurityException;
 import java.time.Duration;
@@ -40,6 +42,8 @@ public final class NodeNetwork implements AutoCloseable {
     private final List<Thread> acceptors = new CopyOnWriteArrayList<>();
     /** Maps each connection to the node that was dialled, or to the empty string if it was accepted. */
     private final Map<NodeConnection, String> connections = new ConcurrentHashMap<>();
+    /** One open connection to each peer, for {@link #callIdempotent}. */
+    private final Map<String, NodeConnection> idle = new ConcurrentHashMap<>();
     /** Has two threads, so that a timeout can end a blocked keep-alive. */
     private final ScheduledExecutorService timer = Executors.newScheduledThreadPool(
             2, Thread.ofPlatform().daemon().name("cluster-timer-", 0).factory());
@@ -200,6 +204,44 @@ public final class NodeNetwork implements AutoCloseable {
     public byte[] call(String peer, NodeRequest type, byte[] payload) throws IOException {
         try (NodeConnection connection = connect(peer)) {
             return connection.call(type, payload);
+        }
+    }
+
+    /** Sends a request that may be repeated. It reuses a connection, so that a failover waits for no TLS handshake. */
+    public byte[] callIdempotent(String peer, NodeRequest type, byte[] payload) throws IOException {
+        NodeConnection reused = idle.remove(peer);
+        if (reused != null) {
+            try {
+                return callAndKeep(peer, reused, type, payload);
+            } catch (SocketTimeoutException e) {
+                throw e;
+            } catch (IOException e) {
+                LOG.debug("The connection to node {} was stale", peer, e);
+            }
+        }
+        return callAndKeep(peer, connect(peer), type, payload);
+    }
+
+    private byte[] callAndKeep(String peer, NodeConnection connection, NodeRequest type, byte[] payload)
+            throws IOException {
+        byte[] response = connection.call(type, payload);
+        if (idle.put(peer, connection) instanceof NodeConnection surplus) {
+            surplus.close();
+        }
+        return response;
+    }
+
+    /** Returns whether the peer's host refuses its transfer port, which is open for as long as the node runs. */
+    public boolean isRefusedBy(String peer, Duration wait) {
+        Route route = settings.routes().get(peer);
+        if (route == null) {
+            return false;
+        }
+        try (var probe = new Socket()) {
+            probe.connect(new InetSocketAddress(route.host(), route.transferPort()), (int) wait.toMillis());
+            return false;
+        } catch (IOException e) {
+            return e instanceof ConnectException;
         }
     }
 

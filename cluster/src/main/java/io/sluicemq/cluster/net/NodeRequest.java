@@ -16,5 +16,7 @@ public enum NodeRequest {
     /** Exchanges the generations that two members know. Precedes each vote request. */
     GENERATIONS,
     /** Makes the leader commit an entry, and returns an index that covers everything confirmed before. */
-    BARRIER
+    BARRIER,
+    /** Asks a member whether it has lost the leader too, and would vote for the caller. */
+    LEADER_FAILED
 }

@@ -8,6 +8,7 @@ import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.locks.ReentrantLock;
 import org.apache.ratis.proto.RaftProtos.AppendEntriesReplyProto;
 import org.apache.ratis.proto.RaftProtos.AppendEntriesRequestProto;
@@ -38,6 +39,8 @@ final class ConsensusInterceptor implements ServerInterceptor {
     /** Ratis fails if two streams append at once, as those of an old and a new connection can. */
     private final ReentrantLock appendLock = new ReentrantLock();
 
+    private final AtomicInteger appendStreams = new AtomicInteger();
+    private volatile long lastAppendNanos = System.nanoTime();
     private volatile boolean stopped;
 
     ConsensusInterceptor(RaftMember member) {
@@ -52,7 +55,31 @@ final class ConsensusInterceptor implements ServerInterceptor {
             return new ServerCall.Listener<>() {};
         }
         var checked = new CheckedCall<>(call);
-        return new SimpleForwardingServerCallListener<>(next.startCall(checked, headers)) {
+        ServerCall.Listener<Q> ratis = next.startCall(checked, headers);
+        boolean appends = call.getMethodDescriptor().getFullMethodName()
+                .equals(RaftServerProtocolServiceGrpc.getAppendEntriesMethod().getFullMethodName());
+        if (appends) {
+            appendStreams.incrementAndGet();
+        }
+        return new SimpleForwardingServerCallListener<>(ratis) {
+            @Override
+            public void onCancel() {
+                onEnded();
+                super.onCancel();
+            }
+
+            @Override
+            public void onComplete() {
+                onEnded();
+                super.onComplete();
+            }
+
+            private void onEnded() {
+                if (appends && appendStreams.decrementAndGet() == 0) {
+                    member.onAppendStreamsClosed();
+                }
+            }
+
             @Override
             public void onMessage(Q request) {
                 checked.receive(request, delegate());
@@ -65,6 +92,16 @@ final class ConsensusInterceptor implements ServerInterceptor {
                 }
             }
         };
+    }
+
+    /** Returns whether any leader has a stream for appends open. */
+    boolean hasOpenStream() {
+        return appendStreams.get() > 0;
+    }
+
+    /** Returns the time since the last append or heartbeat. An append that waits for this node's disk is no silence. */
+    long silenceNanos() {
+        return appendLock.isLocked() ? 0 : System.nanoTime() - lastAppendNanos;
     }
 
     /** Refuses further appends and waits for the current one: Ratis logs an error if its log closes during one. */
@@ -123,6 +160,7 @@ final class ConsensusInterceptor implements ServerInterceptor {
                     RaftMember.await(append.answered, APPEND_TIMEOUT);
                 }
             } finally {
+                lastAppendNanos = System.nanoTime();
                 appendLock.unlock();
             }
         }

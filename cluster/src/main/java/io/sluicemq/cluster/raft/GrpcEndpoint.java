@@ -10,6 +10,7 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
 import org.apache.ratis.conf.Parameters;
 import org.apache.ratis.grpc.GrpcConfigKeys;
@@ -36,6 +37,7 @@ import org.apache.ratis.server.leader.FollowerInfo;
 import org.apache.ratis.server.leader.LeaderState;
 import org.apache.ratis.server.leader.LogAppender;
 import org.apache.ratis.thirdparty.com.google.common.net.HostAndPort;
+import org.apache.ratis.thirdparty.io.grpc.Status;
 import org.apache.ratis.thirdparty.io.netty.handler.ssl.SslProvider;
 import org.jspecify.annotations.Nullable;
 
@@ -67,8 +69,10 @@ final class GrpcEndpoint implements ServerFactory, RaftServerRpc {
     private final ConsensusPort port;
     private final Set<RaftPeerId> peers = ConcurrentHashMap.newKeySet();
     private final Map<String, FollowerAppender> appenders = new ConcurrentHashMap<>();
-    /** When a vote request last replaced the connection to each member. */
+    /** When the connection to each member was last replaced for a vote, or was found to work. */
     private final Map<RaftPeerId, Long> voteConnections = new ConcurrentHashMap<>();
+
+    private final CountDownLatch closed = new CountDownLatch(1);
 
     private @Nullable RaftServer server;
     private NodeNetwork.Settings settings;
@@ -192,13 +196,32 @@ final class GrpcEndpoint implements ServerFactory, RaftServerRpc {
         }
     }
 
-    /** Sends this member a request that it refuses, so that a failover does not wait for the classes of the client. */
-    void warmUp(RaftPeerId self) {
-        var header = RaftRpcRequestProto.newBuilder().setReplyId(self.toByteString());
+    /** Keeps a follower connected to the other members until {@link #close}, so that a vote needs no TLS handshake. */
+    void keepVoteConnections(RaftPeerId self) {
+        Thread.ofPlatform().daemon().name("cluster-vote-connections").start(() -> {
+            try {
+                do {
+                    member.membership().memberIds().stream().map(RaftPeerId::valueOf)
+                            .filter(peer -> !peer.equals(self) && !member.isReadyLeader() && closed.getCount() > 0)
+                            .forEach(this::testVoteConnection);
+                } while (!closed.await(VOTE_CONNECTION_NANOS / 2, TimeUnit.NANOSECONDS));
+            } catch (InterruptedException e) {
+                Thread.currentThread().interrupt();
+            }
+        });
+    }
+
+    /** Sends a request without a group, which the member refuses. It never disconnects, since an election may run. */
+    private void testVoteConnection(RaftPeerId peer) {
+        var header = RaftRpcRequestProto.newBuilder().setReplyId(peer.toByteString());
         try {
             services().requestVote(RequestVoteRequestProto.newBuilder().setServerRequest(header).build());
-        } catch (IOException | RuntimeException expected) {
-            disconnect(services(), self);
+        } catch (IOException | RuntimeException e) {
+            if (Status.fromThrowable(e).getCode() == Status.Code.FAILED_PRECONDITION) {
+                voteConnections.put(peer, System.nanoTime());
+            } else {
+                voteConnections.remove(peer);
+            }
         }
     }
 
@@ -245,6 +268,7 @@ final class GrpcEndpoint implements ServerFactory, RaftServerRpc {
     @Override
     public synchronized void close() throws IOException {
         server = null;
+        closed.countDown();
         try (port) {
             close(services());
         }

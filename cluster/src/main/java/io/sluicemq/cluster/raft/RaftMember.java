@@ -30,6 +30,7 @@ import org.apache.ratis.proto.RaftProtos.AppendEntriesRequestProto;
 import org.apache.ratis.proto.RaftProtos.CommitInfoProto;
 import org.apache.ratis.proto.RaftProtos.RaftRpcRequestProto;
 import org.apache.ratis.proto.RaftProtos.RequestVoteRequestProto;
+import org.apache.ratis.proto.RaftProtos.StartLeaderElectionRequestProto;
 import org.apache.ratis.proto.RaftProtos.TermIndexProto;
 import org.apache.ratis.protocol.ClientId;
 import org.apache.ratis.protocol.Message;
@@ -77,6 +78,7 @@ public final class RaftMember implements Closeable {
     private final HighWaterMark highWater;
     private final ReplicaStateMachine stateMachine;
     private final ConsensusInterceptor interceptor = new ConsensusInterceptor(this);
+    private final LeaderWatch watch;
     private final GrpcEndpoint endpoint;
     private final RaftServer server;
     private final RaftServer.Division division;
@@ -105,6 +107,8 @@ public final class RaftMember implements Closeable {
         this.rollback = directory.openRollbackDetector(identity.memberId());
         this.highWater = directory.openHighWaterMark();
         this.stateMachine = new ReplicaStateMachine(replica, directory, membership, highWater, events);
+        this.watch = new LeaderWatch(this, interceptor, network, identity.memberId(),
+                options.electionTimeout().multipliedBy(options.backOff()));
         var port = new ConsensusPort(options.address(), options.requestTimeout(), interceptor);
         this.endpoint = new GrpcEndpoint(network, this, port);
         var parameters = new Parameters();
@@ -128,8 +132,8 @@ public final class RaftMember implements Closeable {
     public void start() throws IOException {
         try {
             server.start();
-            endpoint.addRaftPeers(peers(List.of(id.toString())));
-            Thread.ofPlatform().daemon().name("cluster-warm-up").start(() -> endpoint.warmUp(id));
+            endpoint.keepVoteConnections(id);
+            watch.start();
         } catch (IOException | RuntimeException e) {
             close();
             throw e instanceof BindException inUse
@@ -148,8 +152,10 @@ public final class RaftMember implements Closeable {
         RaftRpcRequestProto header = RaftRpcRequestProto.parseDelimitedFrom(in);
         checkAddressee(header);
         if (type == NodeRequest.LAST_ENTRY) {
-            TermIndex last = division.getRaftLog().getLastEntryTermIndex();
-            return (last != null ? last : stateMachine.getLastAppliedTermIndex()).toProto().toByteArray();
+            return lastEntry().toProto().toByteArray();
+        }
+        if (type == NodeRequest.LEADER_FAILED) {
+            return watch.answer(header.getRequestorId().toStringUtf8(), in);
         }
         long applied = replica.applied().index();
         if (applied < in.readLong()) {
@@ -158,12 +164,41 @@ public final class RaftMember implements Closeable {
         return NodePayload.encode(out -> out.writeLong(applied));
     }
 
-    private byte[] call(String member, NodeRequest type, NodePayload.Writer arguments) throws IOException {
+    TermIndex lastEntry() {
+        TermIndex last = division.getRaftLog().getLastEntryTermIndex();
+        return last != null ? last : stateMachine.getLastAppliedTermIndex();
+    }
+
+    void onAppendStreamsClosed() {
+        watch.wakeUp();
+    }
+
+    /**
+     * Becomes a candidate without a pre-vote, as if the leader had transferred leadership. Returns false unless this
+     * member is still a follower in the term of the entry.
+     */
+    boolean startElection(TermIndex last) throws IOException {
+        RaftPeerId leader = division.getInfo().getLeaderId();
+        if (leader == null) {
+            return false;
+        }
+        var header = RaftRpcRequestProto.newBuilder()
+                .setRequestorId(leader.toByteString())
+                .setReplyId(id.toByteString())
+                .setRaftGroupId(ProtoUtils.toRaftGroupIdProtoBuilder(group));
+        var request =
+                StartLeaderElectionRequestProto.newBuilder().setServerRequest(header)
+                        .setLeaderLastEntry(last.toProto());
+        return server.startLeaderElection(request.build()).getServerReply().getSuccess();
+    }
+
+    /** Sends a request that may be repeated. */
+    byte[] call(String member, NodeRequest type, NodePayload.Writer arguments) throws IOException {
         var header = RaftRpcRequestProto.newBuilder()
                 .setRequestorId(id.toByteString())
                 .setReplyId(ByteString.copyFromUtf8(member))
                 .setRaftGroupId(ProtoUtils.toRaftGroupIdProtoBuilder(group));
-        return network.call(MemberIdentity.nodeOf(member), type, NodePayload.encode(out -> {
+        return network.callIdempotent(MemberIdentity.nodeOf(member), type, NodePayload.encode(out -> {
             header.build().writeDelimitedTo(out);
             arguments.writeTo(out);
         }));
@@ -176,8 +211,9 @@ public final class RaftMember implements Closeable {
 
     /** The candidate or the voter may learn here that it was rolled back. */
     void beforeVoteRequest(String voter, RequestVoteRequestProto request) throws IOException {
-        if (!request.getPreVote()) { // a pre-vote decides nothing, and the exchange costs a connection
-            byte[] known = network.call(MemberIdentity.nodeOf(voter), NodeRequest.GENERATIONS, generations().encode());
+        if (!request.getPreVote()) { // a pre-vote decides nothing
+            byte[] known = network.callIdempotent(MemberIdentity.nodeOf(voter), NodeRequest.GENERATIONS,
+                    generations().encode());
             mergeGenerations(MemberGenerations.decode(known));
         }
         checkCandidate(request);
@@ -437,6 +473,7 @@ public final class RaftMember implements Closeable {
     public void close() throws IOException {
         try (highWater;
                 rollback) {
+            watch.close();
             interceptor.stop();
             stopCacheEviction();
             server.close();
