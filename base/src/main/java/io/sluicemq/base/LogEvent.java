@@ -275,7 +275,7 @@ public enum LogEvent {
             "If no election follows, run `sluicemq cluster status` to see which members are missing."),
     CLUSTER_STEPPING_DOWN(5503, Level.INFO,
             "This node is giving up leadership, for the given reason.",
-            "If a commit timed out, check the disks of the members."),
+            "If the reason is a slow disk, check that disk."),
     CLUSTER_PEER_UNREACHABLE(5504, Level.WARN,
             "Another node does not respond on its transfer port.",
             "Check that the node runs, and check its address and certificate."),
@@ -313,6 +313,9 @@ public enum LogEvent {
     CLUSTER_ELECTIONS_FAILING(5516, Level.WARN,
             "Several elections have failed, so this node waits longer for votes until there is a leader.",
             "Check the latency of the disks and the network. If this repeats, raise `cluster.election-timeout`."),
+    CLUSTER_FOLLOWER_ISOLATED(5519, Level.WARN,
+            "This follower replicates but cannot reach another port of the leader, so it serves no clients.",
+            "Check the firewall, the certificates, and the leader's `transfer-port` and `forward-port`."),
     LEADER_SERVING(5521, Level.INFO, "This cluster node has recovered the journal and serves clients.", "None."),
     LEADER_STOPPED_SERVING(5522, Level.INFO,
             "This cluster node is closing its clients because it lost leadership or is stopping.",
@@ -339,7 +342,7 @@ public enum LogEvent {
             "All members can read a newer record version, so the cluster writes it from now on.",
             "None. A release that does not read this version can no longer be a member."),
     RELAYED_CLIENTS_CLOSED(5541, Level.WARN,
-            "A node is silent, so the leader closed the client connections that it had forwarded.",
+            "A node is silent or isolated, so the leader closed the client connections that it had forwarded.",
             "Check that node and its network. Its clients must reconnect to another node."),
 
     // ---- 6: management

@@ -22,11 +22,32 @@ public interface ClusterListener {
 
     /**
      * The other nodes that respond have changed. A node is missing once it has been silent for one and a half election
-     * timeouts.
+     * timeouts, and while it cannot reach the leader's ports.
      *
      * @param peers each node's {@link #clientUri}, which is empty if the node is not a working member
      */
     default void onPeersChanged(Map<String, String> peers) {}
+
+    /** This leader is about to end its epoch because its disk is slow. New clients should try another node at once. */
+    default void onResigning() {}
+
+    /** This follower has lost or regained contact with the leader's ports. Without it, it can serve no client. */
+    default void onIsolationChanged(boolean isolated) {}
+
+    /** Returns whether the leader's forward port has responded since the previous call. Called often on a follower. */
+    default boolean pollForwardPort() {
+        return true;
+    }
+
+    /** Returns whether this node runs an engine that serves clients. */
+    default boolean isServing() {
+        return true;
+    }
+
+    /** Returns whether a limit keeps this node's forward port from accepting connections. */
+    default boolean isForwardPortSaturated() {
+        return false;
+    }
 
     /** Returns the address of this node's first listener, for the other nodes to announce; empty if there is none. */
     default String clientUri() {

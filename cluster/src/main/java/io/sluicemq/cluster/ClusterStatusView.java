@@ -4,15 +4,16 @@ import io.sluicemq.api.admin.ClusterStatus;
 import io.sluicemq.api.admin.ClusterStatus.NodeState;
 import io.sluicemq.base.Histogram;
 import io.sluicemq.cluster.ClusterOptions.NodeAddress;
+import io.sluicemq.cluster.health.MemberTable;
 import io.sluicemq.cluster.raft.RaftMember;
 import io.sluicemq.cluster.storage.MemberIdentity;
 import io.sluicemq.store.replica.Replica;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.TreeMap;
 import java.util.concurrent.TimeUnit;
-import java.util.function.Function;
 import java.util.stream.Stream;
 
 /** Combines the local state with the peers' latest reports, without blocking. */
@@ -29,8 +30,9 @@ record ClusterStatusView(LocalMember local, NodeMonitor monitor, LeadershipContr
                 .map(MemberIdentity::nodeOf)
                 .toList();
         List<String> unavailable = List.copyOf(
-                unavailable(local, self.memberIds(), monitor::latest, self.state() == NodeState.NO_QUORUM).values());
+                unavailable(local, self.memberIds(), monitor, self.state() == NodeState.NO_QUORUM).values());
         int size = self.memberIds().size();
+        MemberTable table = table(local, monitor);
         return new ClusterStatus(
                 self.clusterId().isEmpty() ? null : self.clusterId(),
                 options.node(),
@@ -43,10 +45,25 @@ record ClusterStatusView(LocalMember local, NodeMonitor monitor, LeadershipContr
                 size - unavailable.size() - (size / 2 + 1),
                 TimeUnit.NANOSECONDS.toMillis(commitWait),
                 waitingFor,
-                members(options, self, commitIndex),
+                table.stalled(),
+                members(options, self, commitIndex, table),
                 replica == null ? Histogram.ofLatencies().snapshot() : replica.commitNanos(),
                 replica == null ? Histogram.ofSizes().snapshot() : replica.entryBytes(),
                 ClusterRecordVersion.of(replica));
+    }
+
+    /** Returns the leader whose report this node has. A node that is not a working member knows it only from there. */
+    static Optional<String> leader(LocalMember local, NodeMonitor monitor) {
+        NodeReport self = local.report();
+        String known = local.raft() instanceof RaftMember raft ? raft.leader() : null;
+        return (known != null ? Stream.of(known) : monitor.peers().stream())
+                .filter(node -> monitor.latest(node).state() == NodeState.LEADER)
+                .filter(node -> !monitor.latest(node).isForeignTo(self))
+                .findFirst();
+    }
+
+    private static MemberTable table(LocalMember local, NodeMonitor monitor) {
+        return leader(local, monitor).map(node -> monitor.latest(node).table()).orElse(MemberTable.EMPTY);
     }
 
     /**
@@ -56,13 +73,18 @@ record ClusterStatusView(LocalMember local, NodeMonitor monitor, LeadershipContr
      * @param electing whether members that know no leader count as available
      */
     static Map<String, String> unavailable(
-            LocalMember local, List<String> memberIds, Function<String, NodeReport> reports, boolean electing) {
-        DiskSpacePolicy disks = local.diskSpace(reports);
+            LocalMember local, List<String> memberIds, NodeMonitor monitor, boolean electing) {
+        DiskSpacePolicy disks = local.diskSpace(monitor::latest);
+        MemberTable table = table(local, monitor);
         Map<String, String> reasons = new TreeMap<>();
         for (String id : memberIds) {
             String node = MemberIdentity.nodeOf(id);
-            NodeReport report = reports.apply(node);
-            if (!report.votesAs(id) || (report.state() == NodeState.NO_QUORUM && !electing)) {
+            NodeReport report = monitor.latest(node);
+            Optional<String> observed = table.row(id).flatMap(MemberTable.Row::problem);
+            // The table explains better than a member that only repeats its verdict.
+            if (observed.isPresent() && (report.votesAs(id) || report.state() == NodeState.CATCHING_UP)) {
+                reasons.put(node, node + " " + observed.get());
+            } else if (!report.votesAs(id) || (report.state() == NodeState.NO_QUORUM && !electing)) {
                 reasons.put(node, describe(node, report, local.report()));
             } else if (disks.isLow(report) && disks.hasMajority() && !electing) {
                 reasons.put(node, node + " has only " + (report.usableBytes() >> 20) + " MiB of free disk space");
@@ -100,7 +122,8 @@ record ClusterStatusView(LocalMember local, NodeMonitor monitor, LeadershipContr
         return node + " is " + (report.problem().isEmpty() ? "not following the leader" : report.problem());
     }
 
-    private List<ClusterStatus.Member> members(ClusterOptions options, NodeReport self, long commitIndex) {
+    private List<ClusterStatus.Member> members(ClusterOptions options, NodeReport self, long commitIndex,
+            MemberTable table) {
         Map<String, NodeReport> reports = new TreeMap<>();
         Stream.concat(options.nodes().keySet().stream(), self.memberIds().stream().map(MemberIdentity::nodeOf))
                 .forEach(node -> reports.put(node, monitor.latest(node)));
@@ -114,12 +137,16 @@ record ClusterStatusView(LocalMember local, NodeMonitor monitor, LeadershipContr
             boolean voter = self.memberIdOf(node).isPresent();
             boolean foreign = report.isForeignTo(self);
             long lag = committed - (foreign ? -1 : report.appliedIndex());
+            Optional<MemberTable.Row> row = self.memberIdOf(node).flatMap(table::row);
             members.add(new ClusterStatus.Member(
                     node,
                     address == null ? "" : address.host() + ":" + address.port(),
                     voter,
                     foreign ? NodeState.FAILED : report.state(),
                     voter || report.state() == NodeState.CATCHING_UP ? lag : 0,
+                    row.map(MemberTable.Row::syncedIndex).orElse(-1L),
+                    row.map(MemberTable.Row::ageMillis).orElse(-1L),
+                    row.map(MemberTable.Row::syncMillis).orElse(-1L),
                     report.usableBytes(),
                     local.diskSpace(monitor::latest).isLow(report),
                     report.version(),

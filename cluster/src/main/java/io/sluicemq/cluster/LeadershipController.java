@@ -3,6 +3,7 @@ package io.sluicemq.cluster;
 import io.sluicemq.api.admin.ClusterStatus;
 import io.sluicemq.api.admin.ClusterStatus.NodeState;
 import io.sluicemq.base.LogEvent;
+import io.sluicemq.cluster.health.MemberTable;
 import io.sluicemq.cluster.net.NodePayload;
 import io.sluicemq.cluster.raft.RaftMember;
 import io.sluicemq.cluster.storage.MemberIdentity;
@@ -25,7 +26,6 @@ import org.slf4j.LoggerFactory;
 /** Keeps an epoch open while this node leads, and hands leadership over. */
 final class LeadershipController {
     private static final Logger LOG = LoggerFactory.getLogger(LeadershipController.class);
-    private static final Duration MAX_STALL = Duration.ofSeconds(5);
     private static final long HANDOVER_BACK_OFF_NANOS = TimeUnit.SECONDS.toNanos(10);
     private static final long EPOCH_BACK_OFF_NANOS = TimeUnit.MILLISECONDS.toNanos(500);
 
@@ -42,7 +42,6 @@ final class LeadershipController {
     private @Nullable CompletableFuture<Epoch> beginning;
     private long beginNanos = System.nanoTime() - EPOCH_BACK_OFF_NANOS;
     private long handoverNanos = System.nanoTime() - HANDOVER_BACK_OFF_NANOS;
-    private final StallDetector stall = new StallDetector();
     private @Nullable String leader;
     private long leaderTerm;
     private boolean commitDelayed;
@@ -81,18 +80,9 @@ final class LeadershipController {
         }
         long now = System.nanoTime();
         if (raft == null || !raft.isReadyLeader() || transfers.get() > 0) {
-            stall.update(false, 0, 0, 0, now);
             return;
         }
-        NodeReport self = local.report();
-        boolean pending = beginning != null || commitWaitNanos() > 0;
-        Duration stalled = Duration.ofNanos(
-                stall.update(pending, raft.syncedIndex(self.memberId()), raft.commitIndex(), self.appliedIndex(), now));
-        if (stalled.compareTo(MAX_STALL) > 0 && stalled.compareTo(electionTimeout) > 0) {
-            if (self.memberIds().size() > 1) {
-                stepDown("this node's disk has completed no write for " + stalled.toSeconds() + " s");
-            }
-        } else if (now - handoverNanos >= HANDOVER_BACK_OFF_NANOS && diskSpace().shouldHandOver(self)) {
+        if (now - handoverNanos >= HANDOVER_BACK_OFF_NANOS && diskSpace().shouldHandOver(local.report())) {
             stepDown("this node is low on disk space, and a majority is not");
             handoverNanos = System.nanoTime();
         } else if (beginning == null && liveEpoch() == null && now - beginNanos >= EPOCH_BACK_OFF_NANOS) {
@@ -136,16 +126,43 @@ final class LeadershipController {
     }
 
     /**
-     * Returns the ID of a working follower, preferring those with disk space and then the one that started last. A
-     * rolling restart has already passed that node, so it moves the leader at most twice.
+     * Returns the ID of a working follower, preferring those with disk space, then those with a fast disk, and then the
+     * one that started last. A rolling restart has already passed that node, so it moves the leader at most twice.
      */
     Optional<String> successor(RaftMember raft) {
         String self = local.report().memberId();
+        MemberTable table = local.report().table();
         return raft.membership().memberIds().stream()
                 .filter(id -> !id.equals(self) && monitor.latest(MemberIdentity.nodeOf(id)).votesAs(id))
+                .filter(id -> table.row(id).flatMap(MemberTable.Row::problem).isEmpty())
                 .max(Comparator.comparing((String id) -> !diskSpace().isLow(monitor.latest(MemberIdentity.nodeOf(id))))
+                        .thenComparing(id -> table.row(id).filter(row -> table.outpaces(row.syncMillis())).isEmpty())
                         .thenComparingLong(id -> -monitor.latest(MemberIdentity.nodeOf(id)).uptimeMillis())
                         .thenComparingLong(raft::syncedIndex));
+    }
+
+    /** Returns whether this node is handing leadership over or shutting down. */
+    boolean isTransferring() {
+        return transfers.get() > 0;
+    }
+
+    /**
+     * Steps down in the background, because a slow disk delays every step of Ratis. This node learns of its successor
+     * late for the same reason, so its clients should not wait here.
+     */
+    void resign(RaftMember raft, String reason) {
+        transfers.incrementAndGet();
+        listener.onResigning();
+        Thread.ofPlatform().daemon().name("cluster-resign").start(() -> {
+            try {
+                // Ratis transfers leadership only after the leader has committed an entry.
+                transfer(raft, raft.isReadyLeader() ? successor(raft).orElse(null) : null, reason);
+            } catch (IOException e) {
+                LOG.debug("This node has not seen its successor yet", e);
+            } finally {
+                transfers.decrementAndGet();
+            }
+        });
     }
 
     /** Ends the epoch and steps down, if this node is the leader. */

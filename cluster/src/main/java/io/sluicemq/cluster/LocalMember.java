@@ -3,6 +3,7 @@ package io.sluicemq.cluster;
 import io.sluicemq.api.admin.ClusterStatus.NodeState;
 import io.sluicemq.base.LogEvent;
 import io.sluicemq.base.LogRateLimiter;
+import io.sluicemq.cluster.health.MemberTable;
 import io.sluicemq.cluster.net.NodeNetwork;
 import io.sluicemq.cluster.net.NodePayload;
 import io.sluicemq.cluster.net.NodeRequest;
@@ -91,6 +92,7 @@ final class LocalMember implements RaftEvents, ReplicaListener {
     private volatile @Nullable String snapshotSource;
     private volatile long usableBytes;
     private volatile boolean hasJournal;
+    private volatile NodeHealth health = NodeHealth.UNKNOWN;
 
     LocalMember(Supplier<ClusterOptions> options, NodeNetwork network, ClusterListener listener, Runnable roleChanged) {
         this.options = options;
@@ -110,6 +112,15 @@ final class LocalMember implements RaftEvents, ReplicaListener {
     @Nullable
     Replica replica() {
         return replica;
+    }
+
+    void setHealth(NodeHealth latest) {
+        health = latest;
+    }
+
+    private NodeHealth healthOf(@Nullable RaftMember server) {
+        NodeHealth latest = health;
+        return server != null && latest.incarnation() == server.incarnation() ? latest : NodeHealth.UNKNOWN;
     }
 
     synchronized void start() throws IOException {
@@ -507,7 +518,9 @@ final class LocalMember implements RaftEvents, ReplicaListener {
                 server == null ? MemberGenerations.NONE : server.generations(),
                 options.get().maxRecordVersion(),
                 listener.clientUri(),
-                TimeUnit.NANOSECONDS.toMillis(System.nanoTime() - startNanos));
+                TimeUnit.NANOSECONDS.toMillis(System.nanoTime() - startNanos),
+                server == null ? 0 : server.incarnation(),
+                state == NodeState.LEADER ? healthOf(server).table() : MemberTable.EMPTY);
     }
 
     private Duration joinTimeout() {
@@ -525,7 +538,11 @@ final class LocalMember implements RaftEvents, ReplicaListener {
         if (leader.equals(options.get().node())) {
             return NodeState.LEADER;
         }
-        return server.isCaughtUp() ? NodeState.FOLLOWER : NodeState.CATCHING_UP;
+        NodeHealth observed = healthOf(server);
+        if (!observed.silentPort().isEmpty()) {
+            return NodeState.ISOLATED;
+        }
+        return observed.caughtUp() && !server.isRestored() ? NodeState.FOLLOWER : NodeState.CATCHING_UP;
     }
 
     private String problem(Phase now, NodeState state) {
@@ -536,6 +553,9 @@ final class LocalMember implements RaftEvents, ReplicaListener {
         RaftMember server = raft;
         if (state == NodeState.NO_QUORUM && server != null && server.isRestored()) {
             return "using a restored data directory, and votes only if all members are reachable";
+        }
+        if (state == NodeState.ISOLATED) {
+            return "unable to reach the leader's " + health.silentPort() + " port, and has closed its clients";
         }
         return switch (now) {
             case UNJOINED -> options.get().autoJoin()

@@ -18,11 +18,9 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
-import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.ReentrantLock;
-import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -54,6 +52,7 @@ final class MembershipOperations {
     private final NodeNetwork network;
     private final NodeMonitor monitor;
     private final LeadershipController leadership;
+    private final MajorityCheck majority;
     private final StateChangeSignal changes;
     private final ReentrantLock lock = new ReentrantLock();
     private long nextRebuildNanos = System.nanoTime();
@@ -64,6 +63,7 @@ final class MembershipOperations {
             NodeNetwork network,
             NodeMonitor monitor,
             LeadershipController leadership,
+            MajorityCheck majority,
             StateChangeSignal changes) {
         this.self = options.node();
         this.autoJoin = options.autoJoin();
@@ -72,6 +72,7 @@ final class MembershipOperations {
         this.network = network;
         this.monitor = monitor;
         this.leadership = leadership;
+        this.majority = majority;
         this.changes = changes;
     }
 
@@ -307,7 +308,7 @@ final class MembershipOperations {
         String id = memberId(node);
         List<String> members = raft.membership().memberIds();
         List<String> remaining = members.stream().filter(other -> !other.equals(id)).toList();
-        Optional<String> objection = missingMajority(remaining, node);
+        Optional<String> objection = majority.objection(remaining, node);
         if (objection.isPresent()) {
             throw new IllegalStateException("cannot remove node " + node + ": " + objection.get());
         }
@@ -388,22 +389,7 @@ final class MembershipOperations {
                 .filter(report -> !report.isForeignTo(own))
                 .max(Comparator.comparingLong(NodeReport::membershipIndex))
                 .orElseThrow();
-        return newest.memberIdOf(node).flatMap(id -> missingMajority(newest.memberIds(), node));
-    }
-
-    /** Returns why the members have no working majority without the node, or empty if they have one. */
-    private Optional<String> missingMajority(List<String> members, String without) {
-        members.stream().map(MemberIdentity::nodeOf).filter(node -> !node.equals(without)).forEach(monitor::query);
-        Map<String, String> unavailable = ClusterStatusView.unavailable(local, members, monitor::latest, false);
-        unavailable.remove(without);
-        long others = members.stream().filter(id -> !MemberIdentity.nodeOf(id).equals(without)).count();
-        long working = others - unavailable.size();
-        String problems = unavailable.values().stream().map(problem -> "; " + problem).collect(Collectors.joining());
-        int majority = members.size() / 2 + 1;
-        return working >= majority
-                ? Optional.empty()
-                : Optional.of("a majority needs " + majority + " of " + members.size() + " members, but without node "
-                        + without + " only " + working + " would be available" + problems);
+        return newest.memberIdOf(node).flatMap(id -> majority.objection(newest.memberIds(), node));
     }
 
     /**

@@ -21,6 +21,8 @@ import org.slf4j.LoggerFactory;
 final class NodeMonitor implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(NodeMonitor.class);
     private static final Duration INTERVAL = Duration.ofMillis(250);
+    /** A node is ready only after an exchange of reports with the leader. */
+    private static final Duration CATCH_UP_INTERVAL = Duration.ofMillis(50);
     private static final NodeReport UNKNOWN = NodeReport.unreachable("not contacted yet", -1);
     private static final NodeReport UNCONFIGURED = NodeReport.unreachable("not in cluster.nodes", -1);
 
@@ -64,6 +66,11 @@ final class NodeMonitor implements AutoCloseable {
         return probe != null ? probe.report : node.equals(self) ? local.get() : UNCONFIGURED;
     }
 
+    /** Returns a time that changes whenever the node responds. */
+    long respondedNanos(String node) {
+        return probes.get(node) instanceof Probe probe ? probe.respondedNanos : 0;
+    }
+
     /** Returns whether most configured nodes are working members of a cluster that is unrelated to the member's. */
     boolean hasForeignMajority(MemberIdentity member) {
         long foreign = probes.values().stream()
@@ -79,7 +86,7 @@ final class NodeMonitor implements AutoCloseable {
         Map<String, String> peers = new HashMap<>();
         probes.forEach((node, probe) -> {
             NodeReport report = probe.report;
-            if (System.nanoTime() - probe.respondedNanos < limit) {
+            if (System.nanoTime() - probe.respondedNanos < limit && report.state() != NodeState.ISOLATED) {
                 peers.put(node, report.votesAs(report.memberId()) ? report.clientUri() : "");
             }
         });
@@ -113,7 +120,7 @@ final class NodeMonitor implements AutoCloseable {
             try {
                 while (true) {
                     query();
-                    Thread.sleep(INTERVAL);
+                    Thread.sleep(interval());
                 }
             } catch (InterruptedException e) {
                 Thread.currentThread().interrupt();
@@ -127,6 +134,13 @@ final class NodeMonitor implements AutoCloseable {
             } catch (IOException e) {
                 return update(start, NodeReport.unreachable(NodePayload.describe(e), report.appliedIndex()));
             }
+        }
+
+        private Duration interval() {
+            NodeState own = local.get().state();
+            NodeState peer = report.state();
+            return (own == NodeState.LEADER && peer == NodeState.CATCHING_UP)
+                    || (own == NodeState.CATCHING_UP && peer == NodeState.LEADER) ? CATCH_UP_INTERVAL : INTERVAL;
         }
 
         /** Keeps the result of the most recent request. */

@@ -1,6 +1,7 @@
 package io.sluicemq.cluster;
 
 import io.sluicemq.api.admin.ClusterStatus.NodeState;
+import io.sluicemq.cluster.health.MemberTable;
 import io.sluicemq.cluster.net.NodePayload;
 import io.sluicemq.cluster.storage.MemberGenerations;
 import io.sluicemq.cluster.storage.MemberIdentity;
@@ -20,6 +21,8 @@ import java.util.Optional;
  * @param maxRecordVersion the highest record version that the node reads
  * @param clientUri see {@link ClusterListener#clientUri}
  * @param uptimeMillis the time since the node started; the maximum for a release that does not report it
+ * @param incarnation identifies the run of the node's Ratis server; 0 without one, and in an older release
+ * @param table empty unless the node leads
  */
 record NodeReport(
         NodeState state,
@@ -36,13 +39,15 @@ record NodeReport(
         MemberGenerations generations,
         int maxRecordVersion,
         String clientUri,
-        long uptimeMillis) {
+        long uptimeMillis,
+        long incarnation,
+        MemberTable table) {
 
     /** Stands in for a missing report; {@code applied} is the last index that the node is known to have applied. */
     static NodeReport unreachable(String problem, long applied) {
         return new NodeReport(
                 NodeState.UNREACHABLE, problem, "", "", false, false, applied, -1, List.of(), -1, "",
-                MemberGenerations.NONE, -1, "", Long.MAX_VALUE);
+                MemberGenerations.NONE, -1, "", Long.MAX_VALUE, 0, MemberTable.EMPTY);
     }
 
     /** Returns whether the node is the given member and can vote. */
@@ -50,6 +55,11 @@ record NodeReport(
         return memberId.equals(member)
                 && problem.isEmpty()
                 && (state == NodeState.LEADER || state == NodeState.FOLLOWER || state == NodeState.NO_QUORUM);
+    }
+
+    /** Returns whether a working member runs a release that has no {@link MemberTable}. */
+    boolean predatesMemberTable() {
+        return incarnation == 0;
     }
 
     /** Returns whether the node runs on a data directory without a journal or a membership. */
@@ -65,9 +75,17 @@ record NodeReport(
         return memberIds.stream().filter(id -> MemberIdentity.nodeOf(id).equals(node)).findFirst();
     }
 
+    private NodeReport asIsolated() {
+        return new NodeReport(
+                NodeState.ISOLATED, problem, clusterId, memberId, joinable, needsRebuild, appliedIndex, membershipIndex,
+                memberIds, usableBytes, version, generations, maxRecordVersion, clientUri, uptimeMillis, incarnation,
+                table);
+    }
+
     byte[] encode() throws IOException {
         return NodePayload.encode(out -> {
-            out.writeUTF(state.name());
+            // An older release does not know the state ISOLATED.
+            out.writeUTF((state == NodeState.ISOLATED ? NodeState.CATCHING_UP : state).name());
             out.writeUTF(problem);
             out.writeUTF(clusterId);
             out.writeUTF(memberId);
@@ -84,6 +102,9 @@ record NodeReport(
             out.writeInt(maxRecordVersion);
             out.writeUTF(clientUri);
             out.writeLong(uptimeMillis);
+            out.writeLong(incarnation);
+            table.write(out);
+            out.writeBoolean(state == NodeState.ISOLATED);
         });
     }
 
@@ -91,7 +112,7 @@ record NodeReport(
     static NodeReport decode(byte[] payload) throws IOException {
         DataInputStream in = NodePayload.decode(payload);
         try {
-            return new NodeReport(
+            var report = new NodeReport(
                     NodeState.valueOf(in.readUTF()),
                     in.readUTF(),
                     in.readUTF(),
@@ -106,7 +127,10 @@ record NodeReport(
                     MemberGenerations.decode(in.readNBytes(in.readInt())),
                     in.readInt(),
                     in.readUTF(),
-                    in.available() > 0 ? in.readLong() : Long.MAX_VALUE);
+                    in.available() > 0 ? in.readLong() : Long.MAX_VALUE,
+                    in.available() > 0 ? in.readLong() : 0,
+                    in.available() > 0 ? MemberTable.read(in) : MemberTable.EMPTY);
+            return in.available() > 0 && in.readBoolean() ? report.asIsolated() : report;
         } catch (IllegalArgumentException e) {
             throw new IOException("unknown node state", e);
         }

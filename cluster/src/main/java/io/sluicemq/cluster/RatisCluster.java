@@ -8,6 +8,7 @@ import io.sluicemq.api.admin.ClusterUnavailableException;
 import io.sluicemq.base.LogEvent;
 import io.sluicemq.cluster.ClusterOptions.MutualTls;
 import io.sluicemq.cluster.ClusterOptions.NodeAddress;
+import io.sluicemq.cluster.health.HealthLimits;
 import io.sluicemq.cluster.net.NodeConnection;
 import io.sluicemq.cluster.net.NodeNetwork;
 import io.sluicemq.cluster.net.NodePayload;
@@ -43,6 +44,8 @@ public final class RatisCluster implements Cluster {
     private final LocalMember local;
     private final NodeMonitor monitor;
     private final LeadershipController leadership;
+    private final HealthMonitor health;
+    private final MajorityCheck majority;
     private final MembershipOperations operations;
     /** Does no disk I/O, so that it can react to a stalled disk. */
     private final ScheduledExecutorService control = executor("cluster-control-", 1);
@@ -61,7 +64,10 @@ public final class RatisCluster implements Cluster {
         this.local = new LocalMember(() -> options, network, listener, this::onRoleChanged);
         this.monitor = new NodeMonitor(initial.node(), network, local::report, changes::signal);
         this.leadership = new LeadershipController(local, monitor, listener, initial.electionTimeout(), this::wakeUp);
-        this.operations = new MembershipOperations(initial, local, network, monitor, leadership, changes);
+        var limits = new HealthLimits(initial.electionTimeout());
+        this.health = new HealthMonitor(local, monitor, leadership, listener, limits);
+        this.majority = new MajorityCheck(initial.node(), local, network, monitor, health, changes, limits);
+        this.operations = new MembershipOperations(initial, local, network, monitor, leadership, majority, changes);
     }
 
     /**
@@ -88,6 +94,10 @@ public final class RatisCluster implements Cluster {
         local.start();
         repeat(control, leadership::evaluate);
         repeat(control, this::announcePeers);
+        repeat(control, () -> {
+            health.observe();
+            changes.signal();
+        });
         repeat(maintenance, () -> local.maintain(monitor));
         repeat(maintenance, () -> {
             operations.foundIfAllAreNew();
@@ -142,6 +152,7 @@ public final class RatisCluster implements Cluster {
             case JOIN -> local.join(NodeReport.decode(payload)).getBytes(UTF_8);
             case ADMIN -> operations.handle(payload);
             case BARRIER -> NodePayload.encode(out -> out.writeLong(commitBarrier()));
+            case PROBE, REACH -> majority.handle(type, payload);
             case APPLICATION -> {
                 if (local.report().state() != NodeState.LEADER) {
                     throw new IOException("node " + options.node() + " is no longer the leader");

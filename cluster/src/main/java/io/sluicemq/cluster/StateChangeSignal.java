@@ -22,17 +22,25 @@ final class StateChangeSignal {
      * @throws ClusterUnavailableException with the problem as its message, after the timeout or an interrupt
      */
     void await(BooleanSupplier condition, Duration timeout, String problem) {
+        if (!awaitQuietly(condition, timeout)) {
+            throw new ClusterUnavailableException(problem, null);
+        }
+    }
+
+    /** Like {@link #await}, but returns whether the condition holds. */
+    boolean awaitQuietly(BooleanSupplier condition, Duration timeout) {
         long deadline = System.nanoTime() + timeout.toNanos();
         try {
             for (CountDownLatch change = nextChange.get(); !condition.getAsBoolean(); change = nextChange.get()) {
                 if (System.nanoTime() - deadline >= 0) {
-                    throw new ClusterUnavailableException(problem, null);
+                    return false;
                 }
                 change.await(deadline - System.nanoTime(), TimeUnit.NANOSECONDS);
             }
+            return true;
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
-            throw new ClusterUnavailableException(problem, e);
+            return false;
         }
     }
 }

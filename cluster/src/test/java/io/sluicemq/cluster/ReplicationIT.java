@@ -109,6 +109,27 @@ class ReplicationIT {
     }
 
     @Test
+    void shouldRefuseToStopANodeOfAnIdleClusterInWhichAnotherNodeHasJustStoppedSyncing() throws IOException {
+        try (var proxy = TcpProxy.to(b.address.port())) {
+            b.publicPort = proxy.port();
+            formCluster();
+            assertThat(c.cluster.stopObjection("c")).isEmpty();
+            assertThat(c.cluster.stopObjection("a")).isEmpty();
+
+            // To the leader, a lost acknowledgement looks like a disk that hangs.
+            proxy.partition(false, true);
+
+            assertThat(c.cluster.stopObjection("c").orElseThrow()).contains("; b ");
+            assertThat(c.cluster.stopObjection("b")).isEmpty();
+            proxy.partition(false, false);
+        }
+        b.publicPort = b.address.port();
+        a.cannotReach();
+        c.cannotReach(b);
+        LocalNodes.await("the reason", () -> a.cluster.stopObjection("a").orElse("").endsWith("c cannot reach b"));
+    }
+
+    @Test
     void shouldReplaceAnAppenderThatANewConnectionDoesNotFree() throws Exception {
         formCluster();
         var epoch = a.epoch;

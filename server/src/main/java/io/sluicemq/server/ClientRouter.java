@@ -42,6 +42,8 @@ final class ClientRouter implements CoreClusterView {
     private final TcpListener forwardPort;
     private final TcpConnector connector;
     private final ClientRelay relay;
+    private final NettyLoopGroup loops;
+    private final List<Protocol> followerProtocols;
     /** Has no entry for the forward port: nodes that disagree about the leader must not forward in a cycle. */
     private final Map<TcpListener, ListenerService> followerServices = new HashMap<>();
 
@@ -52,6 +54,7 @@ final class ClientRouter implements CoreClusterView {
     private volatile List<Node> nodes = List.of();
     private volatile ClusterConfig config;
     private volatile @Nullable String leader;
+    private boolean isolated;
     private boolean closed;
 
     ClientRouter(BrokerRuntime runtime, ClusterConfig config, NettyLoopGroup loops, TcpListener forwardPort) {
@@ -74,8 +77,10 @@ final class ClientRouter implements CoreClusterView {
                     Amqp10Provider.options(ProtocolFactory.settingsOf(runtime.config(), Set.of())),
                     () -> Optional.ofNullable(leader).map(this.config.clientUris()::get));
         };
+        this.loops = loops;
+        this.followerProtocols = List.of(protocol, refusal);
         for (TcpListener listener : listeners) {
-            followerServices.put(listener, listener.newService(loops, List.of(protocol, refusal), false));
+            followerServices.put(listener, listener.newService(loops, followerProtocols, false));
             listener.refuseWith(listener.newService(loops, List.of(refusal), false));
         }
     }
@@ -97,6 +102,36 @@ final class ClientRouter implements CoreClusterView {
             relay.setLeader(relayTarget());
             route();
         }
+    }
+
+    /** Closes the ports and clients of a follower that cannot reach the leader, so that they try another node. */
+    synchronized void setIsolated(boolean next) {
+        boolean changed = isolated != next;
+        isolated = next;
+        if (closed || !changed) {
+            return;
+        }
+        if (next) {
+            for (TcpListener listener : listeners) {
+                ListenerService old =
+                        followerServices.put(listener, listener.newService(loops, followerProtocols, false));
+                // The clients reconnect at once, and must find the port closed.
+                listener.suspend(true).thenRun(
+                        () -> Objects.requireNonNull(old).stop("this node cannot reach the leader", CLOSE_TIMEOUT));
+            }
+            route();
+        } else if (leader != null) {
+            listeners.forEach(TcpListener::resume);
+        }
+    }
+
+    /** See {@link ClientRelay#pollLeader}. A follower that redirects its clients does not use the forward port. */
+    synchronized boolean pollForwardPort() {
+        return closed || !followerProtocols.contains(relay) || relay.pollLeader();
+    }
+
+    boolean isForwardPortSaturated() {
+        return forwardPort.isSaturated();
     }
 
     private ClientRelay.@Nullable Leader relayTarget() {
@@ -127,7 +162,7 @@ final class ClientRouter implements CoreClusterView {
         ListenerService relayed = engineServices.get(forwardPort);
         for (String node : peers.keySet()) {
             if (relayed != null && !next.containsKey(node)) {
-                LogEvent.RELAYED_CLIENTS_CLOSED.log(LOG, "Node {} does not respond; closing its clients", node);
+                LogEvent.RELAYED_CLIENTS_CLOSED.log(LOG, "Node {} is silent or isolated; closing its clients", node);
                 relayed.abortRelayedBy(node);
             }
         }

@@ -189,6 +189,31 @@ final class ClusterNode implements ClusterListener {
     }
 
     @Override
+    public void onResigning() {
+        router().refuseUntilLeaderIsKnown();
+    }
+
+    @Override
+    public void onIsolationChanged(boolean isolated) {
+        router().setIsolated(isolated);
+    }
+
+    @Override
+    public boolean pollForwardPort() {
+        return router().pollForwardPort();
+    }
+
+    @Override
+    public boolean isServing() {
+        return !stopping && runtime.serving().isPresent();
+    }
+
+    @Override
+    public boolean isForwardPortSaturated() {
+        return router().isForwardPortSaturated();
+    }
+
+    @Override
     public String clientUri() {
         return router().clientUri();
     }

@@ -89,7 +89,8 @@ record ServerMetricsCollector(BrokerRuntime runtime, NettyLoopGroup nodeLoops) {
 
     private static List<NotReadyReason> withoutEngine(ClusterStatus status) {
         return switch (status.state()) {
-            case FOLLOWER -> List.of();
+            case FOLLOWER -> status.stalled() ? List.of(NotReadyReason.LEADER_STALLED) : List.of();
+            case ISOLATED -> List.of(NotReadyReason.ISOLATED);
             case UNJOINED -> List.of(NotReadyReason.UNJOINED);
             case CATCHING_UP, LEADER -> List.of(NotReadyReason.CATCHING_UP);
             case NO_QUORUM, UNREACHABLE -> List.of(NotReadyReason.NO_QUORUM);
@@ -102,6 +103,9 @@ record ServerMetricsCollector(BrokerRuntime runtime, NettyLoopGroup nodeLoops) {
         Optional<Journal> journal = runtime.serving().map(EngineRuntime::journal);
         if (journal.isEmpty()) {
             return runtime.cluster().map(cluster -> withoutEngine(cluster.status())).orElse(List.of());
+        }
+        if (runtime.cluster().filter(cluster -> cluster.status().stalled()).isPresent()) {
+            return List.of(NotReadyReason.LEADER_STALLED);
         }
         return switch (journal.get().state().kind()) {
             case OPEN -> List.of();

@@ -15,6 +15,7 @@ import java.util.HashSet;
 import java.util.List;
 import java.util.Set;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicBoolean;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -27,6 +28,8 @@ public final class ClientRelay implements Protocol {
 
     private static final Logger LOG = LoggerFactory.getLogger(ClientRelay.class);
 
+    private static final long PROBE_INTERVAL_NANOS = TimeUnit.SECONDS.toNanos(1);
+
     /** The node that serves clients, with the address of its forward port. */
     public record Leader(String node, LinkUrl url, LinkTlsConfig tls) {}
 
@@ -38,7 +41,9 @@ public final class ClientRelay implements Protocol {
     private final List<Set<RelayedConnection>> connections = new ArrayList<>();
 
     private final LogRateLimiter failureLog = new LogRateLimiter(TimeUnit.SECONDS.toNanos(10));
+    private final AtomicBoolean accepted = new AtomicBoolean();
     private volatile @Nullable Leader leader;
+    private volatile long contactNanos = System.nanoTime();
 
     /**
      * @param node the name of this node
@@ -64,6 +69,29 @@ public final class ClientRelay implements Protocol {
         }
     }
 
+    /**
+     * Returns whether the leader has accepted a connection since the previous call. Opens one for that purpose after a
+     * second without any. Call periodically, from one thread at a time.
+     */
+    public boolean pollLeader() {
+        boolean responded = accepted.getAndSet(false);
+        Leader target = leader;
+        long now = System.nanoTime();
+        if (responded) {
+            contactNanos = now;
+        } else if (target != null && now - contactNanos >= PROBE_INTERVAL_NANOS) {
+            contactNanos = now;
+            Loop loop = loops.getFirst();
+            loop.execute(() -> connector.connect(
+                    target.url(), target.tls(), loop, new ForwardPortProbe(node, this::onAccepted)));
+        }
+        return responded;
+    }
+
+    private void onAccepted() {
+        accepted.set(true);
+    }
+
     @Override
     public String name() {
         return "relay";
@@ -78,7 +106,8 @@ public final class ClientRelay implements Protocol {
     public ProtocolEngine open(TransportConnection client) {
         Set<RelayedConnection> ofLoop = connections.get(client.loop().index());
         RelayedConnection connection =
-                new RelayedConnection(node, client, connector, refusal, ofLoop::remove, this::logTimeout);
+                new RelayedConnection(node, client, connector, refusal, this::onAccepted, ofLoop::remove,
+                        this::logTimeout);
         ofLoop.add(connection);
         connection.follow(leader);
         return connection;

@@ -29,6 +29,7 @@ final class RelayedConnection extends ForwardingEngine {
     private final TransportConnection client;
     private final OutboundConnector connector;
     private final Protocol refusal;
+    private final Runnable onAccepted;
     private final Consumer<RelayedConnection> onClosed;
     private final Consumer<String> onTimeout;
 
@@ -47,12 +48,14 @@ final class RelayedConnection extends ForwardingEngine {
             TransportConnection client,
             OutboundConnector connector,
             Protocol refusal,
+            Runnable onAccepted,
             Consumer<RelayedConnection> onClosed,
             Consumer<String> onTimeout) {
         this.header = RelayHeader.of(client, node);
         this.client = client;
         this.connector = connector;
         this.refusal = refusal;
+        this.onAccepted = onAccepted;
         this.onClosed = onClosed;
         this.onTimeout = onTimeout;
     }
@@ -189,6 +192,7 @@ final class RelayedConnection extends ForwardingEngine {
         @Override
         protected void handshake(ByteBuf in) {
             if (in.readByte() == RelayHeader.ACCEPTED) {
+                onAccepted.run();
                 relay = new ByteRelay(client, transport(), ByteRelay.STREAM,
                         () -> connector.connect(leader.url(), leader.tls(), client.loop(), new Upstream(leader, true)),
                         RelayedConnection.this::close);

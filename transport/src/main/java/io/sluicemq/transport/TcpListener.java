@@ -63,6 +63,7 @@ public final class TcpListener {
 
     private volatile InetSocketAddress address;
     private volatile boolean stopped;
+    private volatile boolean waitsForBudget;
 
     private TcpListener(NettyLoopGroup loops, ListenerOptions options) {
         this.backend = loops.kind();
@@ -228,6 +229,11 @@ public final class TcpListener {
         return services.stream().map(each -> each.connections().counters()).reduce(retired, ListenerCounters::plus);
     }
 
+    /** Returns whether a limit makes new connections wait or fail. */
+    public boolean isSaturated() {
+        return waitsForBudget || counters().open() >= options.maxConnections();
+    }
+
     /** Closes the port. Open connections are not affected. */
     public void stopAccepting() {
         closePort().join();
@@ -286,6 +292,7 @@ public final class TcpListener {
             while (!waiting.isEmpty() && admit(waiting.getFirst()) instanceof SocketAccount account) {
                 dispatch(new AdmittedSocket(waiting.removeFirst(), account));
             }
+            waitsForBudget = !waiting.isEmpty();
             if (channel.isOpen()) {
                 channel.config().setAutoRead(waiting.isEmpty());
             }

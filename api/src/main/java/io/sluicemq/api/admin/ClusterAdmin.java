@@ -29,6 +29,6 @@ public interface ClusterAdmin {
     /** Returns once this node's files contain every change that was confirmed before the call. */
     void sync();
 
-    /** Returns why stopping the node would leave no majority, or empty if it can stop. Queries the members. */
+    /** Returns why stopping the node would leave no majority, or empty if it can stop. Makes the members sync an entry. */
     Optional<String> stopObjection(String node);
 }

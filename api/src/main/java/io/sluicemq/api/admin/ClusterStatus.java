@@ -16,6 +16,7 @@ import org.jspecify.annotations.Nullable;
  * @param failuresTolerated how many more members may fail; negative without a majority
  * @param commitWaitMillis on the leader, the age of the oldest uncommitted change
  * @param waitingFor the members that have not acknowledged that change
+ * @param stalled whether the leader has been unable to confirm for so long that no node is ready
  * @param commitNanos the commit latencies of this node's entries
  * @param entryBytes the sizes of this node's entries
  * @param recordVersion the version of the journal records that the cluster writes
@@ -32,6 +33,7 @@ public record ClusterStatus(
         int failuresTolerated,
         long commitWaitMillis,
         List<String> waitingFor,
+        boolean stalled,
         List<Member> members,
         HistogramData commitNanos,
         HistogramData entryBytes,
@@ -53,9 +55,16 @@ public record ClusterStatus(
                     .map(member -> member.name() + " has only " + (member.usableBytes() >> 20) + " MiB")
                     .collect(Collectors.joining(", ", "persistent messages wait for disk space: ", "")));
         }
-        return commitWaitMillis > SLOW_COMMIT_MILLIS
-                ? Optional.of("confirms have waited " + commitWaitMillis + " ms for replication; not yet synced by "
-                        + String.join(", ", waitingFor.isEmpty() ? List.of(node) : waitingFor))
+        if (commitWaitMillis > SLOW_COMMIT_MILLIS) {
+            String slow = voters.stream()
+                    .filter(member -> member.syncMillis() > SLOW_COMMIT_MILLIS)
+                    .map(member -> "; a sync takes " + member.syncMillis() + " ms on " + member.name())
+                    .collect(Collectors.joining());
+            return Optional.of("confirms have waited " + commitWaitMillis + " ms for replication; not yet synced by "
+                    + String.join(", ", waitingFor.isEmpty() ? List.of(node) : waitingFor) + slow);
+        }
+        return stalled
+                ? Optional.of("the leader " + leader + " is recovering the journal, or a majority syncs nothing")
                 : Optional.empty();
     }
 
@@ -67,6 +76,8 @@ public record ClusterStatus(
         CATCHING_UP,
         FOLLOWER,
         LEADER,
+        /** A follower that replicates, but cannot reach the leader's other ports and therefore serves no clients. */
+        ISOLATED,
         /** A member that knows no leader. */
         NO_QUORUM,
         /** Does not vote because its storage has failed or belongs to another cluster. */
@@ -84,6 +95,9 @@ public record ClusterStatus(
      * A member, or a configured node that is not one.
      *
      * @param lagEntries committed entries that the node has not applied
+     * @param syncedIndex the last entry that the leader has seen the member sync; like the next two, -1 if unknown
+     * @param syncedAgeMillis the time since that index advanced
+     * @param syncMillis the time that the member needs to sync an entry, in steps of about 100 ms
      * @param usableBytes free disk space, or -1 if unknown
      * @param lowOnDisk whether that is too little for the journal; publishers need it on the leader and on a majority
      * @param version the product version, or empty if unknown
@@ -95,6 +109,9 @@ public record ClusterStatus(
             boolean voter,
             NodeState state,
             long lagEntries,
+            long syncedIndex,
+            long syncedAgeMillis,
+            long syncMillis,
             long usableBytes,
             boolean lowOnDisk,
             String version,

@@ -10,6 +10,8 @@ public enum NotReadyReason {
     UNJOINED("this node is not a member of the cluster"),
     NO_QUORUM("this node cannot reach a majority of the cluster"),
     CATCHING_UP("this node is copying or recovering the cluster's data"),
+    ISOLATED("this node cannot reach the ports of the cluster's leader"),
+    LEADER_STALLED("the cluster's leader is unable to confirm messages"),
     NOT_LEADER("this node does not serve as the cluster's leader"),
     CATALOG_UNCONFIRMED("this shard has not confirmed its placements with the other shards since it started"),
     VIRTUAL_HOSTS_MISSING("this shard lacks the data of virtual hosts that the catalog places on it"),

@@ -18,5 +18,9 @@ public enum NodeRequest {
     /** Makes the leader commit an entry, and returns an index that covers everything confirmed before. */
     BARRIER,
     /** Asks a member whether it has lost the leader too, and would vote for the caller. */
-    LEADER_FAILED
+    LEADER_FAILED,
+    /** Makes the leader append an entry, and returns those of the given members that do not sync it in time. */
+    PROBE,
+    /** Returns those of the given nodes that the receiver cannot reach now. */
+    REACH
 }

@@ -20,6 +20,7 @@ import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.Future;
+import java.util.concurrent.ThreadLocalRandom;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import java.util.function.Consumer;
@@ -56,9 +57,6 @@ import org.jspecify.annotations.Nullable;
 
 /** A running Ratis server with one group. Thread-safe. */
 public final class RaftMember implements Closeable {
-    /** How long a follower may lack committed entries before it counts as catching up. */
-    private static final long MAX_LAG_NANOS = TimeUnit.SECONDS.toNanos(2);
-
     /**
      * @param address the consensus port
      * @param backOff the factor by which the upper bound of the election timeout is raised
@@ -83,10 +81,9 @@ public final class RaftMember implements Closeable {
     private final RaftServer server;
     private final RaftServer.Division division;
     private final ClientId client = ClientId.randomId();
+    private final long incarnation = ThreadLocalRandom.current().nextLong(1, Long.MAX_VALUE);
     private volatile long lastAppendNanos = System.nanoTime();
     private volatile boolean logUnreadable;
-    private volatile boolean caughtUp;
-    private volatile long caughtUpNanos;
 
     /** Verifies the directory and creates a server that is not started. */
     public RaftMember(
@@ -270,8 +267,7 @@ public final class RaftMember implements Closeable {
      */
     AppendEntriesReplyProto acknowledge(AppendEntriesRequestProto request, AppendEntriesReplyProto reply)
             throws IOException {
-        long now = System.nanoTime();
-        lastAppendNanos = now;
+        lastAppendNanos = System.nanoTime();
         boolean namesEntry = request.getEntriesCount() > 0 || request.hasPreviousLog();
         if (!namesEntry || reply.getResult() == AppendResult.NOT_LEADER) {
             return reply;
@@ -291,24 +287,11 @@ public final class RaftMember implements Closeable {
         long committed = request.getCommitInfosList().stream()
                 .mapToLong(CommitInfoProto::getCommitIndex)
                 .reduce(request.getLeaderCommit(), Math::max);
-        if (synced < committed) {
-            caughtUp = caughtUp && now - caughtUpNanos < MAX_LAG_NANOS;
-        } else if (last.getTerm() == request.getLeaderTerm() && synced == last.getIndex()) {
+        if (synced >= committed && last.getTerm() == request.getLeaderTerm() && synced == last.getIndex()) {
             // A leader's entries of its own term follow all that were committed in earlier terms.
-            onCaughtUp();
+            rollback.onCaughtUp();
         }
         return reply.toBuilder().setMatchIndex(synced).build();
-    }
-
-    private void onCaughtUp() throws IOException {
-        rollback.onCaughtUp();
-        caughtUpNanos = System.nanoTime();
-        caughtUp = true;
-    }
-
-    /** Returns whether this member has had all committed entries since it started, and is not falling behind. */
-    public boolean isCaughtUp() {
-        return caughtUp;
     }
 
     void recordVote() throws IOException {
@@ -394,7 +377,7 @@ public final class RaftMember implements Closeable {
     public void maintain() throws IOException {
         highWater.sync();
         if (isReadyLeader()) {
-            onCaughtUp();
+            rollback.onCaughtUp();
         }
         rollback.maintain(replica.applied().index());
     }
@@ -452,6 +435,20 @@ public final class RaftMember implements Closeable {
     /** Returns the term of the last applied entry. */
     public long appliedTerm() {
         return stateMachine.getLastAppliedTermIndex().getTerm();
+    }
+
+    public String memberId() {
+        return id.toString();
+    }
+
+    /** Returns a positive number that distinguishes this run of the server from the member's other runs. */
+    public long incarnation() {
+        return incarnation;
+    }
+
+    /** Returns the index at which the log ends. That entry may not be synced yet. */
+    public long lastIndex() {
+        return division.getRaftLog().getNextIndex() - 1;
     }
 
     public long commitIndex() {

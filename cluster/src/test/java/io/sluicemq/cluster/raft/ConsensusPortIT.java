@@ -227,16 +227,19 @@ class ConsensusPortIT implements RaftEvents, ReplicaListener {
     }
 
     @Test
-    void shouldBeCaughtUpOnlyWithAllThatTheLeaderHasCommitted() throws IOException {
+    void shouldAdvanceItsGenerationOnlyWithAllThatTheLeaderHasCommitted() throws IOException {
         start(0);
         var committed = CommitInfoProto.newBuilder()
                 .setServer(RaftPeer.newBuilder().setId(LEADER).build().getRaftPeerProto())
                 .setCommitIndex(1);
 
-        append(entry(1, 0).addCommitInfos(committed)).join();
-        assertThat(member.isCaughtUp()).isFalse();
+        append(entry(1, 0).addCommitInfos(committed).setLeaderCommit(0)).join();
+        Awaitility.await().atMost(TIMEOUT).until(() -> replica.applied().index() == 0);
+        member.maintain();
+        assertThat(member.generations().of(identity.memberId())).isZero();
         append(entry(1, 1).addCommitInfos(committed)).join();
-        assertThat(member.isCaughtUp()).isTrue();
+        member.maintain();
+        assertThat(member.generations().of(identity.memberId())).isOne();
     }
 
     @Test

@@ -10,7 +10,7 @@ import java.util.EnumSet;
 import java.util.List;
 import java.util.Set;
 import java.util.function.BiConsumer;
-import java.util.function.ToLongFunction;
+import java.util.function.ToDoubleFunction;
 
 /** Defines the metrics that every node of a cluster exports. A single broker has no samples for them. */
 final class ClusterMetrics {
@@ -37,6 +37,11 @@ final class ClusterMetrics {
                     members(member -> WORKING.contains(member.state()) ? 1 : 0)).by("member"),
             gauge("sluicemq_cluster_member_lag_entries", "Committed entries that the member has not applied.",
                     members(ClusterStatus.Member::lagEntries)).by("member"),
+            gauge("sluicemq_cluster_member_sync_seconds",
+                    "Time that the member needs to sync an entry, as the leader observes it, in steps of 0.1 s.",
+                    members(member -> member.syncMillis() / 1e3)).by("member"),
+            gauge("sluicemq_cluster_member_synced_age_seconds", "Time since the leader saw the member sync an entry.",
+                    members(member -> member.syncedAgeMillis() / 1e3)).by("member"),
             gauge("sluicemq_cluster_member_usable_bytes",
                     "Disk space that the journal may use on the member; absent if unknown.",
                     members(ClusterStatus.Member::usableBytes)).by("member"));
@@ -62,9 +67,9 @@ final class ClusterMetrics {
         }
     }
 
-    private static MetricDefinition.Source members(ToLongFunction<ClusterStatus.Member> value) {
+    private static MetricDefinition.Source members(ToDoubleFunction<ClusterStatus.Member> value) {
         return of((status, points) -> status.members().stream()
-                .filter(member -> member.voter() && value.applyAsLong(member) >= 0)
-                .forEach(member -> points.add(value.applyAsLong(member), member.name())));
+                .filter(member -> member.voter() && value.applyAsDouble(member) >= 0)
+                .forEach(member -> points.add(value.applyAsDouble(member), member.name())));
     }
 }

@@ -141,6 +141,7 @@ public final class ClusterHttpRoutes {
                 .put("failures_tolerated", status.failuresTolerated())
                 .put("record_version", status.recordVersion())
                 .put("commit_wait_ms", status.commitWaitMillis());
+        json.put("stalled", status.stalled());
         status.waitingFor().forEach(json.putArray("waiting_for")::add);
         ArrayNode members = json.putArray("members");
         status.members().forEach(member -> members.addObject()
@@ -149,6 +150,9 @@ public final class ClusterHttpRoutes {
                 .put("voter", member.voter())
                 .put("state", member.state().label())
                 .put("lag_entries", member.lagEntries())
+                .put("synced_index", member.syncedIndex())
+                .put("synced_age_ms", member.syncedAgeMillis())
+                .put("sync_ms", member.syncMillis())
                 .put("usable_bytes", member.usableBytes())
                 .put("low_on_disk", member.lowOnDisk())
                 .put("version", member.version())

@@ -41,6 +41,7 @@ export const cluster = {
                     {name: 'State', cell: stateChip},
                     {name: 'Member', cell: each => each.voter ? 'yes' : 'no'},
                     {name: 'Lag (entries)', number: true, cell: each => f.count(each.lag_entries)},
+                    {name: 'Sync time', number: true, cell: each => each.sync_ms >= 0 ? f.count(each.sync_ms) + ' ms' : ''},
                     {name: 'Free disk', number: true, cell: each => each.usable_bytes < 0 ? '' : f.bytes(each.usable_bytes) + (each.low_on_disk ? ' (low)' : '')},
                     {name: 'Version', cell: each => each.version},
                 ],

@@ -87,12 +87,15 @@ public final class ClusterCommand extends CommandGroup {
             lines.add("Record version: " + text(status, "record_version"));
         }
         TextTable table = new TextTable(List.of(Column.text("NODE"), Column.text("ADDRESS"), Column.text("STATE"),
-                Column.text("MEMBER"), Column.number("LAG"), Column.number("FREE"), Column.text("VERSION"),
+                Column.text("MEMBER"), Column.number("LAG"), Column.number("SYNC"), Column.number("FREE"),
+                Column.text("VERSION"),
                 Column.number("READS")));
         for (JsonNode member : status.path("members")) {
             long free = member.path("usable_bytes").asLong();
+            long syncMillis = member.path("sync_ms").asLong(-1);
             table.add(List.of(text(member, "name"), text(member, "address"), text(member, "state"),
                     member.path("voter").asBoolean() ? "yes" : "no", text(member, "lag_entries"),
+                    syncMillis < 0 ? "-" : syncMillis + " ms",
                     free < 0 ? "-" : UnitFormat.bytes(free) + (member.path("low_on_disk").asBoolean() ? " (low)" : ""),
                     text(member, "version"),
                     member.path("max_record_version").asInt() < 0 ? "-" : text(member, "max_record_version")));
@@ -130,6 +133,7 @@ public final class ClusterCommand extends CommandGroup {
             footer = {
                 "",
                 "LAG is the number of committed entries that a node has not applied.",
+                "SYNC is the time that the leader sees a node take to sync an entry, in steps of 100 ms.",
                 "READS is the highest record version that a node can read.",
                 "",
                 "  sluicemq cluster status -o json"

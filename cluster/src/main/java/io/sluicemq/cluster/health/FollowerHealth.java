@@ -1,0 +1,96 @@
+package io.sluicemq.cluster.health;
+
+import io.sluicemq.cluster.health.MemberTable.Progress;
+import io.sluicemq.cluster.health.MemberTable.Row;
+
+/**
+ * What a follower concludes from its leader's table and from its contact with the leader's ports, during one run of its
+ * Ratis server. Not thread-safe.
+ */
+public final class FollowerHealth {
+    /**
+     * What has arrived from the leader since the previous observation.
+     *
+     * @param heartbeats whether the leader still replicates to this node
+     */
+    public record Contact(String leader, boolean heartbeats, boolean transferPort, boolean forwardPort) {}
+
+    private final String self;
+    private final long incarnation;
+    private final HealthLimits limits;
+    private final ObservationClock clock = new ObservationClock();
+    private String leader = "";
+    private long transferSilence;
+    private long forwardSilence;
+    private boolean caughtUp;
+    /** For a leader without a table: an index that it has applied, and how long this node has lacked it. */
+    private long targetIndex = -1;
+    private long targetMillis;
+
+    public FollowerHealth(String self, long incarnation, HealthLimits limits) {
+        this.self = self;
+        this.incarnation = incarnation;
+        this.limits = limits;
+    }
+
+    /** Call about every 100 ms while another node leads. */
+    public void observe(Contact contact, MemberTable table, long nowNanos) {
+        count(contact, table.accepting(), nowNanos);
+        Progress progress = table.row(self)
+                .filter(row -> row.incarnation() == incarnation)
+                .map(Row::progress)
+                .orElse(Progress.UNKNOWN);
+        // The last verdict holds until the next one, so a change of leader does not make every follower unready.
+        caughtUp = progress == Progress.UNKNOWN ? caughtUp : progress == Progress.CURRENT;
+    }
+
+    /** Like {@link #observe}, for a leader of an older release. It has no table, so the applied indexes are compared. */
+    public void observeWithoutTable(Contact contact, long leaderApplied, long applied, long nowNanos) {
+        targetMillis += count(contact, true, nowNanos);
+        if (applied >= targetIndex) {
+            caughtUp = targetIndex >= 0 && targetMillis <= limits.lagMillis();
+            targetIndex = leaderApplied;
+            targetMillis = 0;
+        } else if (targetMillis > limits.lagMillis()) {
+            caughtUp = false;
+        }
+    }
+
+    /** Without heartbeats, the leader has failed, and the clients should wait for the election. */
+    private long count(Contact contact, boolean accepting, long nowNanos) {
+        long elapsed = clock.step(nowNanos);
+        if (!contact.leader.equals(leader)) {
+            reset(contact.leader);
+        }
+        long counted = contact.heartbeats ? elapsed : 0;
+        transferSilence = contact.transferPort ? 0 : transferSilence + counted;
+        forwardSilence = contact.forwardPort ? 0 : forwardSilence + (accepting ? counted : 0);
+        return elapsed;
+    }
+
+    /** Call while no other node is known to lead. */
+    public void onNoOtherLeader(boolean leading) {
+        reset("");
+        caughtUp |= leading;
+    }
+
+    private void reset(String next) {
+        leader = next;
+        transferSilence = 0;
+        forwardSilence = 0;
+        targetIndex = caughtUp ? 0 : -1;
+        targetMillis = 0;
+    }
+
+    public boolean isCaughtUp() {
+        return caughtUp;
+    }
+
+    /** Returns the leader's port that does not respond, or an empty string. */
+    public String silentPort() {
+        if (transferSilence >= limits.silenceMillis()) {
+            return "transfer";
+        }
+        return forwardSilence >= limits.silenceMillis() ? "forward" : "";
+    }
+}
