@@ -34,6 +34,16 @@ enum ClusterFault {
     ISOLATE_FOLLOWER,
     /** The syncs of one node are slow, and then those of all nodes. */
     SLOW_DISK,
+    /** The leader's syncs take 300 ms. Prints the time until another node leads. */
+    SLOW_LEADER_DISK,
+    /** The same with 3 s. */
+    VERY_SLOW_LEADER_DISK,
+    /** No sync of one node returns. */
+    HUNG_DISK,
+    /** A follower replicates, but cannot reach the leader's transfer or forward port. */
+    BLOCK_LEADER_PORT,
+    /** One node cannot send, receive or connect to one other node or to all. */
+    ONE_WAY,
     /** A follower has little space left, and then a node's disk fails for lack of space. */
     FULL_DISK,
     /** Restarts one node at a time. */

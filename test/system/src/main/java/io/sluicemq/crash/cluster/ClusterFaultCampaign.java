@@ -114,7 +114,7 @@ public final class ClusterFaultCampaign implements Callable<Integer> {
 
     private void start(ClusterProcesses cluster, HistoryWorkload workload, Random random, Path cache)
             throws IOException, InterruptedException {
-        if (faults.contains(ClusterFault.SLOW_DISK) || faults.contains(ClusterFault.FULL_DISK)) {
+        if (faults.stream().anyMatch(fault -> fault.name().endsWith("_DISK"))) {
             cluster.enableDiskFaults();
         }
         List<String> cached = BrokerJvm.uncachedCommand("-XX:AOTCache=" + cache);

@@ -12,8 +12,10 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.Collections;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Random;
+import java.util.Set;
 import java.util.concurrent.Callable;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.stream.Stream;
@@ -114,6 +116,18 @@ final class ClusterFaultInjector {
                 workload.awaitProgress();
             }
             case SLOW_DISK -> slowDisks();
+            case SLOW_LEADER_DISK -> sickDisk(leader, DiskFaultLibrary.Fault.SLOW);
+            case VERY_SLOW_LEADER_DISK -> sickDisk(leader, DiskFaultLibrary.Fault.VERY_SLOW);
+            case HUNG_DISK -> sickDisk(random.nextInt(3) == 0 ? leader : follower, DiskFaultLibrary.Fault.HUNG);
+            case BLOCK_LEADER_PORT -> {
+                long start = System.nanoTime();
+                network.block(follower, cluster.port(leader) + 2 + random.nextInt(2));
+                cluster.await("the follower is not ready",
+                        () -> !cluster.isReady(follower) || !field(third, "leader").equals(leader));
+                printTime("node " + follower + " is not ready", start);
+                checkHealth();
+            }
+            case ONE_WAY -> oneWay();
             case FULL_DISK -> fullDisk();
             case ROLLING_RESTART -> rollingRestart();
         }
@@ -166,6 +180,64 @@ final class ClusterFaultInjector {
         for (String node : slow) {
             cluster.diskFaults().end(node, DiskFaultLibrary.Fault.SLOW);
         }
+    }
+
+    private void sickDisk(String node, DiskFaultLibrary.Fault fault) throws Exception {
+        long start = System.nanoTime();
+        cluster.diskFaults().begin(node, fault);
+        if (node.equals(leader)) {
+            cluster.await("another node leads", () -> !List.of("", leader).contains(field(third, "leader")));
+            awaitService();
+            printTime("a healthy node leads and confirms", start);
+        }
+        checkHealth();
+        cluster.diskFaults().end(node, fault);
+    }
+
+    private void printTime(String event, long startNanos) {
+        out.printf("  %s after %.1f s%n", event, (System.nanoTime() - startNanos) / 1e9);
+    }
+
+    private void oneWay() throws Exception {
+        List<String> pair = new ArrayList<>(List.of(leader, follower, third));
+        Collections.shuffle(pair, random);
+        String node = pair.getFirst();
+        List<String> peers = random.nextBoolean() ? cluster.nodes : List.of(pair.getLast());
+        int kind = random.nextInt(3);
+        out.println(
+                "  node " + node + " cannot " + List.of("send to ", "receive from ", "connect to ").get(kind) + peers);
+        network.partition((sender, receiver, initiator) -> switch (kind) {
+            case 0 -> sender.equals(node) && peers.contains(receiver);
+            case 1 -> receiver.equals(node) && peers.contains(sender);
+            default -> initiator.equals(node) && peers.contains(sender.equals(node) ? receiver : sender);
+        });
+        checkHealth();
+    }
+
+    /** While a fault lasts, a node that stays ready must serve a client, and a node that can stop must be dispensable. */
+    private void checkHealth() throws Exception {
+        List<String> running = new ArrayList<>(cluster.nodes);
+        running.removeIf(node -> cluster.process(node) == null);
+        Collections.shuffle(running, random);
+        // This comes first, because can-stop must be right even about a fault that has only just begun.
+        String asked = running.get(random.nextInt(running.size()));
+        for (String node : List.copyOf(running)) {
+            if (cluster.admin(asked, "can-stop", node).path("can_stop").asBoolean()) {
+                out.println("  node " + asked + " says that node " + node + " can stop");
+                cluster.kill(node); // a node whose disk hangs cannot shut down
+                running.remove(node);
+                break;
+            }
+        }
+        Set<String> serving = new HashSet<>();
+        cluster.await("confirms continue, and each node that is ready serves a client", () -> {
+            for (String node : running) {
+                if (!serving.contains(node) && cluster.isReady(node) && workload.confirmThrough(node, 0)) {
+                    serving.add(node);
+                }
+            }
+            return !serving.isEmpty();
+        });
     }
 
     private void fullDisk() throws Exception {

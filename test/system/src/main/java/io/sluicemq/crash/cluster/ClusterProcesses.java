@@ -236,6 +236,18 @@ final class ClusterProcesses implements AutoCloseable {
         processes.get(node).signal(signal);
     }
 
+    boolean isReady(String node) throws IOException {
+        try {
+            AdminSocketClient.Response response = AdminSocketClient.request(data(node), "GET", "/health/ready", null);
+            if (!response.isSuccess() && response.status() != 503) {
+                throw new IOException(response.reason());
+            }
+            return response.isSuccess();
+        } catch (AdminSocketUnreachableException e) {
+            throw new IOException(e.getMessage(), e);
+        }
+    }
+
     JsonNode status(String node) throws IOException {
         return admin(node, "status", node);
     }

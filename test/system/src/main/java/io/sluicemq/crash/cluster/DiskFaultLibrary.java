@@ -11,6 +11,10 @@ record DiskFaultLibrary(Path library) {
     enum Fault {
         /** Each sync takes 300 ms longer. */
         SLOW,
+        /** Each sync takes 3 s longer. */
+        VERY_SLOW,
+        /** No sync returns until the fault ends. */
+        HUNG,
         /** 199 MiB are free, which is less than a member reserves. */
         LOW,
         /** Syncs fail for lack of space. */

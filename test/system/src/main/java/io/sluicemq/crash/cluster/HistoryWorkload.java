@@ -301,11 +301,16 @@ final class HistoryWorkload implements AutoCloseable {
 
     /** Waits until a new connection to the node gets a confirm for a message of about this size. */
     void awaitConfirm(String node, int bytes) throws InterruptedException {
-        cluster.await("node " + node + " confirms a publish", () -> onRetainedQueue(node, client -> {
+        cluster.await("node " + node + " confirms a publish", () -> confirmThrough(node, bytes));
+    }
+
+    /** Makes one attempt of {@link #awaitConfirm}. */
+    boolean confirmThrough(String node, int bytes) throws Exception {
+        return onRetainedQueue(node, client -> {
             var operation = new ClusterHistory.Operation();
             client.publish(body(operation, List.of(RETAINED), bytes), false);
             confirm(operation);
-        }));
+        });
     }
 
     private interface ClientAction {

@@ -14,13 +14,13 @@ final class PartitionableNetwork implements AutoCloseable {
         boolean blocks(String sender, String receiver, String initiator);
     }
 
-    private record Route(String from, String to, TcpProxy proxy) {}
+    private record Route(String from, String to, int port, TcpProxy proxy) {}
 
     private final List<Route> routes = new ArrayList<>();
 
     /** Returns the port through which one node reaches a port of another. */
     int route(String from, String to, int port) throws IOException {
-        routes.add(new Route(from, to, TcpProxy.to(port)));
+        routes.add(new Route(from, to, port, TcpProxy.to(port)));
         return routes.getLast().proxy().port();
     }
 
@@ -31,6 +31,13 @@ final class PartitionableNetwork implements AutoCloseable {
                     next.blocks(route.from(), route.to(), route.from()),
                     next.blocks(route.to(), route.from(), route.from()));
         }
+    }
+
+    /** Withholds the traffic between a node and one port, until the next partition. */
+    void block(String from, int port) {
+        routes.stream()
+                .filter(route -> route.from().equals(from) && route.port() == port)
+                .forEach(route -> route.proxy().partition(true, true));
     }
 
     void isolate(String node) {

@@ -16,6 +16,12 @@ static int sync_with(const char *function, int fd) {
         errno = ENOSPC;
         return -1;
     }
+    while (is_active("DISK_HUNG")) {
+        usleep(20000);
+    }
+    for (int i = 0; i < 30 && is_active("DISK_VERY_SLOW"); i++) {
+        usleep(100000);
+    }
     if (is_active("DISK_SLOW")) {
         usleep(300000);
     }
