@@ -21,7 +21,7 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Forwards client connections to a cluster's leader, each over a connection of its own, without interpreting their
+ * Forwards client connections to a cluster's leader, each over a {@link RelayStream}, without interpreting their
  * bytes. Thread-safe.
  */
 public final class ClientRelay implements Protocol {
@@ -34,7 +34,8 @@ public final class ClientRelay implements Protocol {
     public record Leader(String node, LinkUrl url, LinkTlsConfig tls) {}
 
     private final String node;
-    private final OutboundConnector connector;
+    /** By loop index; each is confined to its loop. */
+    private final List<OutboundConnector> connectors;
     private final Protocol refusal;
     private final List<Loop> loops;
     /** By loop index; each set is confined to its loop. */
@@ -49,11 +50,11 @@ public final class ClientRelay implements Protocol {
      * @param node the name of this node
      * @param refusal disconnects the clients that no leader has accepted in time
      */
-    public ClientRelay(String node, List<Loop> loops, OutboundConnector connector, Protocol refusal) {
+    public ClientRelay(String node, List<Loop> loops, TcpConnector connector, Protocol refusal) {
         this.refusal = refusal;
         this.node = node;
         this.loops = loops;
-        this.connector = connector;
+        this.connectors = loops.stream().<OutboundConnector>map(_ -> new RelayConnector(node, connector)).toList();
         loops.forEach(loop -> connections.add(new HashSet<>()));
     }
 
@@ -105,6 +106,7 @@ public final class ClientRelay implements Protocol {
     @Override
     public ProtocolEngine open(TransportConnection client) {
         Set<RelayedConnection> ofLoop = connections.get(client.loop().index());
+        OutboundConnector connector = connectors.get(client.loop().index());
         RelayedConnection connection =
                 new RelayedConnection(node, client, connector, refusal, this::onAccepted, ofLoop::remove,
                         this::logTimeout);

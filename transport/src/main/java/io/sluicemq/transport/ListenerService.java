@@ -64,13 +64,16 @@ public final class ListenerService {
 
     /** Assigns a socket to the next event loop. {@code tls} is null for plain TCP. */
     void accept(DuplexChannel accepted, SocketAccount account, @Nullable TlsServerContext tls) {
+        accept(accepted, account, tls, loops.loop(next));
+        next = (next + 1) % loops.size();
+    }
+
+    private void accept(DuplexChannel accepted, SocketAccount account, @Nullable TlsServerContext tls, NettyLoop loop) {
         if (!connections.admit(accepted.localAddress(), accepted.remoteAddress())) {
             accepted.unsafe().closeForcibly();
             account.close();
             return;
         }
-        NettyLoop loop = loops.loop(next);
-        next = (next + 1) % loops.size();
         try {
             loops.configure(accepted, options);
         } catch (ChannelException e) { // the peer may be gone already
@@ -82,7 +85,7 @@ public final class ListenerService {
                 loop, loop.coalescer(), loop.unflushed(), account, accepted, handler, protocols, options, connections,
                 loop.failures());
         if (relayed) {
-            connection.expectRelayHeader();
+            connection.expectRelayHeader(() -> newTrunk(connection, loop));
         }
         if (options.clients().isProxy(accepted.remoteAddress())) {
             accepted.pipeline().addLast(new MeteredProxyDecoder(connection.turns()));
@@ -97,6 +100,11 @@ public final class ListenerService {
                 discard(accepted, account, registered.cause());
             }
         });
+    }
+
+    private RelayTrunk newTrunk(NettyConnection socket, NettyLoop loop) {
+        return new RelayTrunk(socket, loop, loops.budget(), new RelayStreamAcceptor(loop, loops.budget(),
+                socket.origin().host(), options.backlog(), (stream, account) -> accept(stream, account, null, loop)));
     }
 
     private static final class MeteredProxyDecoder extends HAProxyMessageDecoder {

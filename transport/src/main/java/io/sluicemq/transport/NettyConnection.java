@@ -32,6 +32,7 @@ import java.io.UncheckedIOException;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
+import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -100,7 +101,8 @@ final class NettyConnection extends ChannelInboundHandlerAdapter implements Tran
     /** Whether the engine processes the remaining input of a peer that has closed the socket, and then closes. */
     private boolean draining;
     private boolean registering;
-    private boolean relayHeaderExpected;
+    /** Not null while a {@link RelayHeader} is expected. */
+    private @Nullable Supplier<ProtocolEngine> trunkFactory;
     private boolean proxied;
     private @Nullable RelayHeader relay;
 
@@ -227,6 +229,9 @@ final class NettyConnection extends ChannelInboundHandlerAdapter implements Tran
     @Override
     public void channelReadComplete(ChannelHandlerContext reading) {
         trimInput();
+        if (streamBytes() > 0 && !closing && account.isOverdrawn()) {
+            account.abortForMemory(); // unlike a socket, a stream cannot leave its input to the kernel
+        }
         if (!authenticated && !closing) {
             if (tls != null && engine == null) {
                 account.onHandshakeStep();
@@ -274,7 +279,11 @@ final class NettyConnection extends ChannelInboundHandlerAdapter implements Tran
 
     private void chargeInput() {
         account.setInput((input == null ? 0L : input.capacity()) + (tls == null ? 0 : tls.retainedBytes())
-                + (engine == null ? 0 : engine.retainedBytes()));
+                + (engine == null ? 0 : engine.retainedBytes()) + streamBytes());
+    }
+
+    private int streamBytes() {
+        return channel instanceof RelayStream stream ? stream.retainedBytes() : 0;
     }
 
     /** Returns whether a client that is still connected waits for the broker to process its input. */
@@ -441,8 +450,8 @@ final class NettyConnection extends ChannelInboundHandlerAdapter implements Tran
 
     /** Returns true if a protocol matched and its engine was created. */
     private boolean detectProtocol(ByteBuf in) {
-        if (relayHeaderExpected) {
-            readRelayHeader(in);
+        if (trunkFactory != null) {
+            readRelayHeader(in, trunkFactory);
             return false; // the relay sends nothing more until the header is acknowledged
         }
         boolean undecided = false;
@@ -462,18 +471,26 @@ final class NettyConnection extends ChannelInboundHandlerAdapter implements Tran
         return false;
     }
 
-    void expectRelayHeader() {
-        relayHeaderExpected = true;
+    /** @param trunks creates the engine if the header announces a {@link RelayTrunk} */
+    void expectRelayHeader(Supplier<ProtocolEngine> trunks) {
+        trunkFactory = trunks;
     }
 
-    private void readRelayHeader(ByteBuf in) {
+    private void readRelayHeader(ByteBuf in, Supplier<ProtocolEngine> trunks) {
         try {
             RelayHeader header = RelayHeader.read(in);
             if (header != null && header.closed()) {
                 connections.forEach(each -> each.onRelayedClientClosed(header));
                 close();
+            } else if (header != null && header.isTrunk() && !(channel instanceof RelayStream)) {
+                trunkFactory = null;
+                relay = header;
+                timeout.cancel();
+                authenticated();
+                engine = trunks.get();
+                out().writeByte(RelayHeader.TRUNK_ACCEPTED);
             } else if (header != null) {
-                relayHeaderExpected = false;
+                trunkFactory = null;
                 origin = new ConnectionOrigin(header.connection(), header.client());
                 account.setSource(origin.host());
                 relay = header;
@@ -523,6 +540,11 @@ final class NettyConnection extends ChannelInboundHandlerAdapter implements Tran
     public ByteBuf out() {
         loop.assertCurrent();
         unflushed.beforeWrite(this);
+        return trunkOut();
+    }
+
+    /** Like {@link #out}, but never flushes other connections, because a trunk is written while its streams flush. */
+    ByteBuf trunkOut() {
         if (output.isFull()) {
             transfer();
         }
@@ -746,6 +768,15 @@ final class NettyConnection extends ChannelInboundHandlerAdapter implements Tran
             account.onLoggedIn();
             turns.releaseHolder();
         }
+    }
+
+    /** The limits on memory apply to the streams of a trunk, or one client could stop all the others. */
+    void becomeTrunk() {
+        account.exemptFromSharing();
+    }
+
+    DuplexChannel channel() {
+        return channel;
     }
 
     /** An outbound connection needs no login. */

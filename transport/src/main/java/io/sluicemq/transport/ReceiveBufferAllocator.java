@@ -33,6 +33,15 @@ final class ReceiveBufferAllocator extends DefaultMaxMessagesRecvByteBufAllocato
         }
     }
 
+    /** Reads up to {@code available} bytes from a buffer, within the limits of a read from the channel's socket. */
+    static ByteBuf copy(Channel channel, ByteBuf source, int available) {
+        int length = Math.min(available, MAX_BYTES);
+        if (channel.config().getRecvByteBufAllocator() instanceof ReceiveBufferAllocator allocator) {
+            length = Math.clamp(allocator.limit.getAsInt(), 1, length);
+        }
+        return channel.alloc().ioBuffer(HEADROOM + length).setIndex(HEADROOM, HEADROOM).writeBytes(source, length);
+    }
+
     @Override
     @SuppressWarnings("deprecation") // Netty's interface still declares the deprecated type
     public RecvByteBufAllocator.Handle newHandle() {

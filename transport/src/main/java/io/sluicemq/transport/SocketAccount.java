@@ -37,6 +37,7 @@ final class SocketAccount {
     private final boolean accepted;
     private final Runnable onMemoryAvailable = () -> post(() -> connection().scheduleFlush());
     private @Nullable NettyConnection connection;
+    private boolean exempt;
     private boolean closed;
 
     /** Null after the login, and for an outbound connection. */
@@ -187,22 +188,32 @@ final class SocketAccount {
         memory.acquire(outputBytes + inputBytes);
     }
 
+    /** Keeps charging the socket, but neither slows nor closes it for memory that others hold. */
+    void exemptFromSharing() {
+        exempt = true;
+    }
+
     int windowBytes() {
-        return budget.windowBytes();
+        return exempt ? Integer.MAX_VALUE : budget.windowBytes();
     }
 
     /** Returns whether more output may follow the bytes that have not been passed to the socket yet. */
     boolean allowsOutput(int unflushedBytes) {
-        return outputBytes + unflushedBytes < budget.windowBytes() && !isExhausted();
+        return outputBytes + unflushedBytes < windowBytes() && !isExhausted();
     }
 
     /** Returns whether the holder has no memory left. The connection is then flushed when that changes. */
     boolean isExhausted() {
-        if (!budget.isNearlyFull() || closed || memory.fitsOrWait(1, onMemoryAvailable)) {
+        if (!budget.isNearlyFull() || closed || exempt || memory.fitsOrWait(1, onMemoryAvailable)) {
             return false;
         }
         budget.onExhausted(memory.holder(), connection().loop().nanoTime());
         return true;
+    }
+
+    /** Returns whether the holder is exhausted, and all sockets together hold more than the capacity. */
+    boolean isOverdrawn() {
+        return budget.isOverCapacity() && isExhausted();
     }
 
     boolean hasUnsentOutput() {
@@ -238,7 +249,7 @@ final class SocketAccount {
     }
 
     private void watchForStall() {
-        if (stallTimer == null && outputBytes + inputBytes > 0) {
+        if (stallTimer == null && !exempt && outputBytes + inputBytes > 0) {
             progressed = false;
             stallTimer = connection().loop().scheduleTimeout(SocketBudget.STALL_NANOS, this::checkStall);
         }
@@ -246,7 +257,7 @@ final class SocketAccount {
 
     private void checkStall() {
         stallTimer = null;
-        boolean stalled = !progressed && outputBytes + inputBytes > 0
+        boolean stalled = !progressed && !exempt && outputBytes + inputBytes > 0
                 && (isExhausted() || budget.wasExhausted(memory.holder(), connection().loop().nanoTime()));
         stalls = stalled ? stalls + 1 : 0;
         if (stalled && (outputBytes > 0 || !connection().isBlockedByBroker() || stalls >= MAX_BLOCKED_STALLS)) {

@@ -67,6 +67,8 @@ public final class SocketBudget {
     private final Map<Holder, Long> exhaustedAtNanos = new ConcurrentHashMap<>();
     /** A copy of the ledger's total, which every delivery reads without a lock. */
     private final AtomicLong bufferedBytes = new AtomicLong();
+    /** The bytes by which the windows of all {@link RelayStream}s exceed their minimum. */
+    private final AtomicLong creditBytes = new AtomicLong();
     private final AtomicInteger sockets = new AtomicInteger();
     /** Guarded by this. */
     private int clients;
@@ -161,6 +163,23 @@ public final class SocketBudget {
     /** Returns false if no holder can be at its limit, so that the ledger need not be asked. */
     boolean isNearlyFull() {
         return bufferedBytes.get() > limits.bufferBytes() - limits.bufferBytes() / 4;
+    }
+
+    boolean isOverCapacity() {
+        return bufferedBytes.get() > limits.bufferBytes();
+    }
+
+    /** Reserves memory for input that a stream invites. It is charged only if it arrives after reading has paused. */
+    boolean tryReserveCredit(int bytes) {
+        if (creditBytes.addAndGet(bytes) <= limits.bufferBytes() / 8) {
+            return true;
+        }
+        releaseCredit(bytes);
+        return false;
+    }
+
+    void releaseCredit(int bytes) {
+        creditBytes.addAndGet(-bytes);
     }
 
     /** Returns the output that all loops may collect before it is charged. It is less than any user's reserve. */

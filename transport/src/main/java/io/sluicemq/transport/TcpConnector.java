@@ -76,6 +76,30 @@ public final class TcpConnector implements OutboundConnector {
         new Attempt(url, loops.loop(loop.index()), handler).start(tls);
     }
 
+    /** Opens a stream on a trunk of this connector, and calls the handler at once. Call on the trunk's loop. */
+    void connect(RelayTrunk trunk, LinkUrl url, ConnectHandler handler) {
+        SocketAccount account = loops.budget().openOutbound(url.host() + ":" + url.port());
+        if (account == null) {
+            handler.onConnectFailed("no file descriptor is available");
+        } else if (!connections.admit(null, null)) {
+            account.close();
+            handler.onConnectFailed("the broker is stopping");
+        } else {
+            NettyLoop loop = trunk.loop();
+            RelayStream stream = trunk.open();
+            loops.configure(stream, OPTIONS);
+            loop.eventLoop().register(stream); // completes immediately on its own loop
+            NettyConnection connection = new NettyConnection(loop, loop.coalescer(), loop.unflushed(), account, stream,
+                    null, List.of(), OPTIONS, connections, loop.failures());
+            stream.pipeline().addLast(connection);
+            connection.startOutbound(handler);
+        }
+    }
+
+    SocketBudget budget() {
+        return loops.budget();
+    }
+
     /** Closes the open connections, as {@link TcpListener#stop} does. Later attempts fail. */
     public CompletableFuture<Void> stop(String reason, Duration closeTimeout) {
         lookups.shutdownNow();

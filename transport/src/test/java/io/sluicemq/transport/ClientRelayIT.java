@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
 
 import io.netty.buffer.ByteBuf;
+import io.netty.buffer.ByteBufUtil;
 import io.netty.buffer.Unpooled;
 import io.sluicemq.api.auth.Authenticator;
 import io.sluicemq.api.auth.LoginPolicy;
@@ -21,7 +22,9 @@ import java.net.Socket;
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.List;
+import java.util.Random;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
@@ -33,6 +36,7 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
 @Tag("full")
@@ -40,6 +44,7 @@ class ClientRelayIT {
 
     private static final String HOST = "127.0.0.1";
     private static final byte[] FRAME = {0, 0, 0, 1, 42};
+    private static final int TRUNKS = 2 * RelayConnector.TRUNKS_PER_LOOP;
 
     private final TaskFailureHandler failures = new TaskFailureHandler();
     private final NettyLoopGroup loops =
@@ -110,7 +115,7 @@ class ClientRelayIT {
     }
 
     @Test
-    void shouldForwardTheRetainedInputOfAClientThatResetsItsConnection() throws Exception {
+    void shouldForwardTheRetainedInputOfAResetClientToALeaderWithoutTrunks() throws Exception {
         CompletableFuture<TransportConnection> opened = new CompletableFuture<>();
         follower.route(follower.newService(loops, List.of(new StubProtocol("ECHO", wire -> {
             opened.complete(wire);
@@ -123,6 +128,11 @@ class ClientRelayIT {
             try (Socket client = connect(follower)) {
                 opened.get();
                 client.setSoLinger(true, 0);
+            }
+            try (Socket trunk = leader.accept()) {
+                trunk.getOutputStream().write(RelayHeader.ACCEPTED);
+                assertThat(RelayHeader.read(Unpooled.wrappedBuffer(trunk.getInputStream().readAllBytes())).isTrunk())
+                        .isTrue();
             }
             try (Socket forwarded = leader.accept()) {
                 forwarded.setSoTimeout(30_000);
@@ -150,6 +160,95 @@ class ClientRelayIT {
 
         assertThat(reader.get().total.get(30, TimeUnit.SECONDS)).isEqualTo(drains ? follower.counters().bytesIn() : 0);
         await().until(() -> follower.counters().open() == 0);
+    }
+
+    @Test
+    void shouldCarryManyClientsOverAFewSocketsAndKeepTheirBytesApart() throws Exception {
+        TcpListener leader = elect("a", StubProtocol.echo());
+        List<Socket> clients = new ArrayList<>();
+        try (ExecutorService threads = Executors.newVirtualThreadPerTaskExecutor()) {
+            List<Future<?>> echoes = new ArrayList<>();
+            for (int i = 0; i < 40; i++) {
+                Socket client = connect(follower);
+                clients.add(client);
+                byte[] frame = new byte[4 + 10_000 * i];
+                new Random(i).nextBytes(frame);
+                ByteBuffer.wrap(frame).putInt(frame.length - 4);
+                echoes.add(threads.submit(() -> {
+                    client.getInputStream().skipNBytes(FRAME.length);
+                    client.getOutputStream().write(frame);
+                    return assertThat(client.getInputStream().readNBytes(frame.length)).isEqualTo(frame);
+                }));
+            }
+            for (Future<?> each : echoes) {
+                each.get();
+            }
+            assertThat(leader.counters().open()).as("streams and trunks").isGreaterThan(clients.size());
+        } finally {
+            for (Socket each : clients) {
+                each.close();
+            }
+        }
+        await().atMost(Duration.ofSeconds(30)).until(() -> leader.counters().open() <= TRUNKS);
+    }
+
+    @Test
+    void shouldPassOnTheLastBytesOfALeaderThatStops() throws Exception {
+        TcpListener leader = elect("a", StubProtocol.echo());
+        try (Socket client = connect(follower)) {
+            client.getInputStream().skipNBytes(FRAME.length);
+            CompletableFuture<Void> stopped = leader.stop("bye", Duration.ofMinutes(5));
+            assertThat(client.getInputStream().readAllBytes()).asString().isEqualTo("bye");
+            stopped.get(30, TimeUnit.SECONDS);
+        }
+    }
+
+    @Test
+    void shouldReplaceATrunkThatDoesNotRespond() throws Exception {
+        try (ServerSocket leader = new ServerSocket(0, 1, InetAddress.getLoopbackAddress())) {
+            leader.setSoTimeout(30_000);
+            announce("a", leader.getLocalPort());
+            loops.all().forEach(loop -> CompletableFuture.runAsync(() -> {}, loop::execute).join());
+            try (var _ = connect(follower); Socket silent = leader.accept()) {
+                silent.setSoTimeout(30_000);
+                silent.getOutputStream().write(RelayHeader.TRUNK_ACCEPTED);
+                assertThat(silent.getInputStream().readAllBytes()).endsWith(frame(RelayTrunk.CLOSE, 1, 0));
+            }
+        }
+    }
+
+    @ParameterizedTest
+    @CsvSource({"1, 0", "2, 0", "2, -1", "2, 20000", "3, 0", "3, 2147483647", "9, 0"})
+    void shouldCloseATrunkWithAnInvalidFrame(int type, int value) throws Exception {
+        // The engine does not read, so it grants no credit.
+        TcpListener leader = elect("a", new StubProtocol("ECHO", wire -> new BlockedReader(wire, false)));
+        var peer = new Authenticator.Peer("192.0.2.1:1", false, null, ClientPolicy.DEFAULT.login());
+        var entryPoint = new TransportConnection.EntryPoint("b", false);
+        ByteBuf header = Unpooled.buffer();
+        new RelayHeader("trunk 1", peer, entryPoint, 7, false).write(header);
+        try (Socket node = new Socket(HOST, leader.address().getPort())) {
+            node.setSoTimeout(30_000);
+            header.readBytes(node.getOutputStream(), header.readableBytes());
+            assertThat(node.getInputStream().read()).isEqualTo(RelayHeader.TRUNK_ACCEPTED);
+            ByteBuf client = Unpooled.buffer();
+            new RelayHeader("client", peer, entryPoint, 8, false).write(client);
+            ByteBuf bytes = Unpooled.buffer().writeBytes(frame(RelayTrunk.OPEN, 1, 0))
+                    .writeBytes(frame(RelayTrunk.DATA, 1, client.readableBytes())).writeBytes(client);
+            bytes.readBytes(node.getOutputStream(), bytes.readableBytes());
+            assertThat(node.getInputStream().readNBytes(10)).startsWith(frame(RelayTrunk.DATA, 1, 1))
+                    .endsWith(RelayHeader.ACCEPTED);
+
+            bytes.clear().writeBytes(frame(type, 1, value));
+            if (type == RelayTrunk.DATA && value > 0) {
+                bytes.writeBytes("ECHO".getBytes(StandardCharsets.US_ASCII)).writeZero(value - 4);
+            }
+            node.getOutputStream().write(ByteBufUtil.getBytes(bytes));
+            await().atMost(Duration.ofSeconds(30)).until(() -> leader.counters().open() == 0);
+        }
+    }
+
+    private static byte[] frame(int type, int stream, int value) {
+        return ByteBuffer.allocate(9).put((byte) type).putInt(stream).putInt(value).array();
     }
 
     @Test
@@ -182,7 +281,7 @@ class ClientRelayIT {
     }
 
     @Test
-    void shouldStopReadingFromAClientThatDoesNotRead() throws Exception {
+    void shouldStopReadingFromAClientThatDoesNotReadAndServeTheOthers() throws Exception {
         CompletableFuture<TransportConnection> opened = new CompletableFuture<>();
         follower.route(follower.newService(loops, List.of(new StubProtocol("ECHO", wire -> {
             opened.complete(wire);
@@ -205,6 +304,12 @@ class ClientRelayIT {
                     () -> !wire.isReading() && !wire.isWritable(), wire.loop()::execute)
                     .get());
             assertThat(written).isNotDone();
+
+            for (int i = 0; i < 2 * TRUNKS; i++) { // some of them share the trunk of the stalled client
+                try (Socket other = connect(follower)) {
+                    assertThat(other.getInputStream().readNBytes(FRAME.length)).isEqualTo(FRAME);
+                }
+            }
 
             client.getInputStream().skipNBytes((long) frames * frame.length);
             written.get();

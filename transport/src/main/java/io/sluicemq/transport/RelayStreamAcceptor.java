@@ -1,0 +1,70 @@
+package io.sluicemq.transport;
+
+import io.sluicemq.base.LoopOwned;
+import io.sluicemq.base.OneShotTimer;
+import io.sluicemq.base.resource.ConnectionTable;
+import java.util.LinkedHashSet;
+import java.util.SequencedSet;
+import java.util.concurrent.RejectedExecutionException;
+import java.util.function.BiConsumer;
+import java.util.function.Consumer;
+
+/** Admits the streams of one {@link RelayTrunk} to the {@link SocketBudget} in order, as a listener admits sockets. */
+@LoopOwned
+final class RelayStreamAcceptor implements Consumer<RelayStream> {
+
+    private final NettyLoop loop;
+    private final SocketBudget budget;
+    private final String source;
+    private final int backlog;
+    private final BiConsumer<RelayStream, SocketAccount> service;
+    private final SequencedSet<RelayStream> waiting = new LinkedHashSet<>();
+    private final Runnable onAvailable = this::admitLater;
+    private final OneShotTimer retry;
+
+    /**
+     * @param source the address of the follower
+     * @param backlog the number of streams that may wait; further ones are closed
+     */
+    RelayStreamAcceptor(NettyLoop loop, SocketBudget budget, String source, int backlog,
+            BiConsumer<RelayStream, SocketAccount> service) {
+        this.loop = loop;
+        this.budget = budget;
+        this.source = source;
+        this.backlog = backlog;
+        this.service = service;
+        this.retry = new OneShotTimer(loop);
+    }
+
+    @Override
+    public void accept(RelayStream stream) {
+        if (waiting.size() < backlog) {
+            waiting.add(stream);
+            admitWaiting();
+        } else {
+            stream.unsafe().closeForcibly();
+        }
+    }
+
+    private void admitWaiting() {
+        while (!waiting.isEmpty()) {
+            if (!waiting.getFirst().isOpen()) {
+                waiting.removeFirst();
+            } else if (budget.admitOrWait(source, false, true, onAvailable) instanceof SocketAccount account) {
+                service.accept(waiting.removeFirst(), account);
+            } else {
+                retry.start(ConnectionTable.RETRY_NANOS, this::admitWaiting);
+                return;
+            }
+        }
+    }
+
+    /** May be called on any thread. */
+    private void admitLater() {
+        try {
+            loop.execute(this::admitWaiting);
+        } catch (RejectedExecutionException e) {
+            // The loop has stopped, and has closed the trunk.
+        }
+    }
+}
