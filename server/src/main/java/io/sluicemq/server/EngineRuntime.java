@@ -77,6 +77,9 @@ final class EngineRuntime {
 
     private static final Duration CHECKPOINT_TIMEOUT = Duration.ofSeconds(4);
 
+    /** How long saving transient messages may extend a handover, during which no client is served. */
+    private static final Duration SAVE_LIMIT = Duration.ofSeconds(2);
+
     private static final Duration JOURNAL_CLOSE_TIMEOUT = Duration.ofSeconds(4);
 
     private final RecoveredBrokerState store;
@@ -354,6 +357,15 @@ final class EngineRuntime {
                 CompletableFuture.allOf(closed.toArray(CompletableFuture[]::new)),
                 LogEvent.CONNECTIONS_LEAKED,
                 "Connections still open after the shutdown timeout; closing them forcibly");
+    }
+
+    /** Lets the next leader recover the transient messages of durable queues. {@link #checkpoint} must follow. */
+    void saveTransientMessages() {
+        awaitOrLog(SAVE_LIMIT.multipliedBy(2), guard(engine().saveTransientMessages(SAVE_LIMIT)).thenAccept(lost -> {
+            if (lost > 0) {
+                LogEvent.TRANSIENT_MESSAGES_LOST.log(LOG, "The handover discards {} transient messages", lost);
+            }
+        }), LogEvent.TRANSIENT_MESSAGES_LOST, "The handover may discard transient messages");
     }
 
     void checkpoint() {

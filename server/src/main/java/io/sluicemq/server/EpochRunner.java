@@ -60,6 +60,12 @@ final class EpochRunner {
         }
     }
 
+    /** Like {@link #finish}, but waits until the epoch has ended, or for the timeout. */
+    void handOver(String reason, Duration timeout) {
+        finish(reason);
+        epoch.ended().copy().completeOnTimeout(reason, timeout.toMillis(), TimeUnit.MILLISECONDS).join();
+    }
+
     /** Blocks until the engine has been discarded. */
     void run() {
         epoch.ended().thenAccept(this::finish);
@@ -126,6 +132,7 @@ final class EpochRunner {
             engine.drainLinks();
             closeConnections(finished.join(), EngineRuntime.FORCE_CLOSE_TIMEOUT);
             runtime.saveActivity();
+            engine.saveTransientMessages();
             engine.checkpoint();
         } else {
             if (cluster.status().leader() == null) {

@@ -52,6 +52,7 @@ public final class Journal {
     private final JournalOptions options;
     private final Disk disk;
     private final JournalWorkerScheduler workers;
+    private final PageOutPacer pageOutPacer = new PageOutPacer();
     private final UUID id;
     private final long journalId;
     private final RecoveryReport report;
@@ -177,6 +178,10 @@ public final class Journal {
     /** See {@link Disk#isReplicated}. */
     public boolean isReplicated() {
         return disk.isReplicated();
+    }
+
+    public PageOutPacer pageOutPacer() {
+        return pageOutPacer;
     }
 
     public JournalOptions options() {

@@ -65,6 +65,7 @@ import io.sluicemq.broker.settings.config.BrokerConfig;
 import io.sluicemq.broker.settings.config.VirtualHostQuotas;
 import io.sluicemq.store.Journal;
 import io.sluicemq.store.JournalState;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.HexFormat;
@@ -83,6 +84,8 @@ import org.jspecify.annotations.Nullable;
 
 /** Assembles the broker from virtual hosts and event loops. Callable from any loop; loops own all mutable state. */
 public final class BrokerEngine implements LinkBroker {
+
+    private static final int QUEUES_PER_SAVE = 256;
 
     private final LoopContext[] contexts;
     private final SessionRegistry[] sessions;
@@ -392,6 +395,22 @@ public final class BrokerEngine implements LinkBroker {
                     .map(VirtualHost::stopExtensions))
                     .thenRun(() -> homeLoop().execute(() -> checkpoints.checkpointNow(() -> done.complete(null))));
         }));
+    }
+
+    /**
+     * Makes the transient messages of durable queues survive the {@link #finalCheckpoint}, which must follow. All sessions
+     * must be closed first.
+     *
+     * @return completes with the number of messages that were not saved within the limit, or found no disk space
+     */
+    public CompletableFuture<Long> saveTransientMessages(Duration limit) {
+        return BatchedLoopQuery.<Long>start(homeLoop(),
+                started -> afterWaitingWrites(0, () -> started.complete(homeLoop().nanoTime() + limit.toNanos())))
+                .thenCompose(deadline -> BatchedLoopQuery.concat(contexts,
+                        context -> BatchedLoopQuery.queryAll(context.loop(), context.queues()::all, QUEUES_PER_SAVE,
+                                queue -> queue.persistence().saveTransient(deadline))))
+                .thenCompose(parts -> BatchedLoopQuery.all(parts.stream())
+                        .thenApply(_ -> parts.stream().mapToLong(CompletableFuture::resultNow).sum()));
     }
 
     @Override

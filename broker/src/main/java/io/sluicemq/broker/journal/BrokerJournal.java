@@ -46,7 +46,6 @@ public final class BrokerJournal implements JournalListener {
     private static final int NAME_SLOTS = 64;
     /** With fewer queues per message, the speed of the disk limits the entries that a checkpoint can fall behind by. */
     private static final int MIN_LIMITED_FAN_OUT = 32;
-    private static final int PAGE_OUT_QUANTA_PER_BACKLOG = 4;
 
     /** Receives journal events on the owning loop. */
     public interface Listener {
@@ -88,10 +87,9 @@ public final class BrokerJournal implements JournalListener {
     private ReleaseBatch ofDeletedQueues = new ReleaseBatch();
     private @Nullable ReleaseBatch spareRemoved;
     private final long[] pagedFor = new long[1];
-    /** The bytes that queues have paged out since all of their records were last durable, and the last position. */
-    private long pagedBytes;
-    private long lastPaged;
-    private boolean pageOutWaiting;
+    private final PageOutTurns pageOutTurns;
+    /** Whether a client's operation has started to wait since the last sync. */
+    private boolean confirming;
     private int lastLength;
     private int lastQueues = 1;
     private boolean flushScheduled;
@@ -113,6 +111,8 @@ public final class BrokerJournal implements JournalListener {
         this.loop = loop;
         this.listener = listener;
         this.client = journal.attach(loop, this);
+        this.pageOutTurns = new PageOutTurns(journal, loop, maxBacklogBytes(),
+                task -> awaitPosition(journal.end() - 1, task), this::onCapacity);
     }
 
     // ---- messages
@@ -148,37 +148,12 @@ public final class BrokerJournal implements JournalListener {
         return retries ? pageOutInTurn(own, pagedFor) : pageOut(own, pagedFor);
     }
 
-    /**
-     * From half of the maximum backlog on, this loop's queues page out one quantum per round of syncs. They would
-     * otherwise fill all buffers, and every other client's confirm or large body would wait for that much data.
-     */
     private long pageOutInTurn(Message message, long[] queueIds) {
-        if (lastPaged < journal.durable()) {
-            pagedBytes = 0;
-        }
-        if (pagedBytes > maxBacklogBytes() / PAGE_OUT_QUANTA_PER_BACKLOG && backlogBytes() > maxBacklogBytes() / 2) {
-            awaitPageOutTurn();
-            return NONE;
-        }
-        long position = pageOut(message, queueIds);
+        long position = pageOutTurns.mayWrite() ? pageOut(message, queueIds) : NONE;
         if (position >= 0) {
-            lastPaged = position;
-            pagedBytes += lastLength;
+            pageOutTurns.onWritten(position, lastLength);
         }
         return position;
-    }
-
-    private void awaitPageOutTurn() {
-        if (!pageOutWaiting) {
-            pageOutWaiting = true;
-            // A later task, because the caller may still await a record that it has appended earlier.
-            loop.execute(() -> awaitPosition(journal.end() - 1, () -> loop.execute(this::onPageOutTurn)));
-        }
-    }
-
-    private void onPageOutTurn() {
-        pageOutWaiting = false;
-        onCapacity();
     }
 
     /** Pages out a message without waiting for a turn. Each of the queues releases its own {@link #lastPortion}. */
@@ -458,6 +433,7 @@ public final class BrokerJournal implements JournalListener {
 
     /** Fulfils an existing obligation of {@code completion} when the record at {@code position} is durable. */
     public void await(long position, Completion completion) {
+        confirming = true;
         awaitPosition(position, asAction(completion));
     }
 
@@ -467,6 +443,7 @@ public final class BrokerJournal implements JournalListener {
 
     /** Fulfils an existing obligation when all of this loop's changes so far are durable. */
     public void awaitAll(Completion completion) {
+        confirming = true;
         if (!flush()) {
             barriers.add(completion);
         } else {
@@ -500,6 +477,10 @@ public final class BrokerJournal implements JournalListener {
     public void onDurable(long position) {
         long durable = position;
         progressNanos = loop.nanoTime();
+        if (confirming) {
+            confirming = false;
+            journal.pageOutPacer().onConfirmed(progressNanos);
+        }
         do {
             waits.run(durable);
             durable = journal.durable();

@@ -20,6 +20,7 @@ import io.sluicemq.broker.queue.pending.DequeueHandler;
 import io.sluicemq.broker.queue.pending.QueueStore;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.concurrent.CompletableFuture;
 import java.util.function.BiConsumer;
 import java.util.function.Consumer;
 import java.util.function.LongConsumer;
@@ -139,6 +140,19 @@ public final class QueuePersistence {
         return new TopologyRecord.QueueDeclared(
                 queue.account().virtualHost(), queue.id(), queue.name(), false, spec.exclusive(), spec.autoDelete(),
                 null, spec.arguments());
+    }
+
+    /**
+     * Lets the next checkpoint include the transient messages of a durable queue. The queue must have no clients.
+     *
+     * @param deadlineNanos the time on the queue's loop at which the remaining messages stay transient
+     * @return completes with the number of those messages
+     */
+    public CompletableFuture<Long> saveTransient(long deadlineNanos) {
+        queue.loop().assertCurrent();
+        return queue.durable() && !queue.facade().journals(false)
+                ? TransientMessageSaver.start(queue, deadlineNanos)
+                : CompletableFuture.completedFuture(0L);
     }
 
     /** Returns the state to checkpoint; null if the queue has nothing to recover. */

@@ -170,7 +170,7 @@ public final class JournalReplayer implements JournalReplayVisitor {
     public void moved(long from, long to, int type, ByteBuffer payload) {
         if (type == JournalRecordType.CHUNK) {
             chunks.onChunk(to, payload);
-        } else if (type != JournalRecordType.PAGED) {
+        } else { // a handover makes paged records part of checkpoints too
             moves.put(from, to);
             referenceChunks(to, payload);
         }

@@ -10,7 +10,7 @@ import java.util.List;
 import java.util.function.Consumer;
 
 /**
- * A checkpoint section with numbered entries, or with references to index blocks. Only streams and indexes with blocks use it.
+ * A checkpoint section with numbered entries, or with references to index blocks.
  *
  * <pre>
  *  section = 9 (u8) queue id (i64) level (i16) next sequence (i64) replaced block (i64) {@link BlockContents}

@@ -147,6 +147,13 @@ public final class JournaledMessages {
         }
     }
 
+    /** Keeps the delivery state of a paged message that is no longer transient. */
+    public void onSaved(long position) {
+        if (!failedTransient.isEmpty() && failedTransient.remove(position) instanceof Integer count) {
+            failed.put(position, count);
+        }
+    }
+
     /** Like {@link #onPagedIn}, for a message that stays paged. */
     public void copyDeliveryState(QueueEntry copy, long location) {
         int failures = failedDeliveries(location);

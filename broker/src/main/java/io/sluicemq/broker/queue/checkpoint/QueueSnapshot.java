@@ -20,6 +20,7 @@ import java.util.HashMap;
 import java.util.Iterator;
 import java.util.List;
 import java.util.Map;
+import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -92,6 +93,7 @@ public final class QueueSnapshot {
     private int level;
     private int nextScheduled;
     private List<IndexBlock> scheduledBlocks = List.of();
+    private boolean numbersScheduled;
     private int nextScheduledBlock;
     private long nextArrivalOrder;
 
@@ -170,7 +172,14 @@ public final class QueueSnapshot {
     public QueueSnapshot withScheduledBlocks(@Nullable StoredIndex stored, long nextOrder) {
         scheduledBlocks = durableBlocks(stored);
         nextArrivalOrder = nextOrder;
+        numbersScheduled = !scheduledBlocks.isEmpty() || IntStream.range(1, scheduled.size())
+                .anyMatch(i -> isOutOfOrder(scheduled.get(i - 1), scheduled.get(i)));
         return this;
+    }
+
+    /** Without their numbers, recovery orders messages with the same due time by their positions. */
+    private static boolean isOutOfOrder(ScheduledMessage earlier, ScheduledMessage later) {
+        return earlier.dueAtMillis() == later.dueAtMillis() && earlier.location() > later.location();
     }
 
     private static List<IndexBlock> durableBlocks(@Nullable StoredIndex stored) {
@@ -270,7 +279,7 @@ public final class QueueSnapshot {
     }
 
     private void encodeScheduled(ByteBuffer out) {
-        if (!scheduledBlocks.isEmpty()) {
+        if (numbersScheduled) {
             List<IndexBlock> blocks = nextItems(scheduledBlocks, nextScheduledBlock);
             List<IndexEntry> entries = blocks.isEmpty()
                     ? nextItems(scheduled, nextScheduled).stream().map(ScheduledMessage::toIndexEntry).toList()

@@ -147,14 +147,35 @@ public final class ScheduledDeliveryHandler {
 
     /** Pages out the resident messages within the budget; returns whether it finished. */
     public boolean pageOut(PageOutBudget budget) {
-        if (pagingOut == null && needsPageOut()) {
+        return pageOut(budget, false);
+    }
+
+    /** Like {@link #pageOut}, regardless of memory and turns. */
+    public boolean pageOutAll(PageOutBudget budget) {
+        return pageOut(budget, true);
+    }
+
+    /** Removes the flag {@link PagedIndex#TRANSIENT} from the entries in memory. */
+    public void clearTransientFlags() {
+        inMemory().forEach(entry -> entry.setLocation(PagedIndex.position(entry.location())));
+    }
+
+    /** Returns the number of messages that checkpoints omit. */
+    public long transientMessages() {
+        return index == null
+                ? 0
+                : index.transientEntries() + inMemory().stream().filter(each -> !each.isJournaled()).count();
+    }
+
+    private boolean pageOut(PageOutBudget budget, boolean all) {
+        if (pagingOut == null && (all ? residents > 0 : needsPageOut())) {
             pagingOut = new ArrayDeque<>(inMemory().stream().filter(entry -> entry.message() != null).toList());
         }
         while (pagingOut != null && !pagingOut.isEmpty()) {
             if (budget.isExhausted()) {
                 return false;
             }
-            writeNext(pagingOut, budget);
+            writeNext(pagingOut, budget, all);
         }
         if (pagingOut != null) {
             pagingOut = null;
@@ -163,13 +184,13 @@ public final class ScheduledDeliveryHandler {
         return true;
     }
 
-    private void writeNext(ArrayDeque<ScheduledMessage> remaining, PageOutBudget budget) {
+    private void writeNext(ArrayDeque<ScheduledMessage> remaining, PageOutBudget budget, boolean now) {
         ScheduledMessage entry = remaining.removeLast();
         Message message = entry.message();
         if (message == null) {
             return; // it became due meanwhile
         }
-        long position = queue.journal().writeTransient(message);
+        long position = now ? queue.journal().writeTransientNow(message) : queue.journal().writeTransient(message);
         if (position == QueueJournal.JOURNAL_FULL) {
             remaining.addLast(entry);
             budget.onJournalFull();

@@ -176,12 +176,7 @@ public final class PagedIndex {
 
     /** Loads the first leaf that may have an expired entry. */
     public void loadExpired(long nowMillis, StoredIndex.ResultListener listener) {
-        boolean[] loadedLeaf = {false};
-        requireNonNull(stored).load(() -> {
-            IndexBlock next = loadedLeaf[0] ? null : expiredBlock(nowMillis);
-            loadedLeaf[0] = next == null || !next.isDirectory();
-            return next;
-        }, listener);
+        requireNonNull(stored).loadLeaf(each -> each.earliestMillis() <= nowMillis, listener);
     }
 
     /** Keeps the entries of a range from being stored, until {@link #release} is called. */
@@ -788,6 +783,29 @@ public final class PagedIndex {
                 long bytesBefore = chunk.bytes();
                 more = chunk.pageOutPinned(counted);
                 indexBytes += chunk.bytes() - bytesBefore;
+            }
+        }
+    }
+
+    /** Returns the number of entries that checkpoints omit, including the stored ones. */
+    public long transientEntries() {
+        long count = pinned + (stored == null ? 0 : stored.transientEntries());
+        for (PagedIndexChunk chunk = first; chunk != null; chunk = chunk.next()) {
+            for (int i = chunk.from(); i < chunk.to(); i++) {
+                count += isTransient(chunk.location(i)) ? 1 : 0;
+            }
+        }
+        return count;
+    }
+
+    /** Removes the flag {@link #TRANSIENT} from the entries in memory, and reports their positions. */
+    public void clearTransientFlags(LongConsumer cleared) {
+        for (PagedIndexChunk chunk = first; chunk != null; chunk = chunk.next()) {
+            for (int i = chunk.from(); i < chunk.to(); i++) {
+                if (chunk.clearTransientFlag(i)) {
+                    onModified(chunk.sequence(i));
+                    cleared.accept(chunk.location(i));
+                }
             }
         }
     }

@@ -498,6 +498,16 @@ final class PagedIndexChunk {
         maxPosition = max;
     }
 
+    /** Removes the flag {@link PagedIndex#TRANSIENT} from an entry that has it, and returns whether it did. */
+    boolean clearTransientFlag(int index) {
+        if (!PagedIndex.isTransient(positions[index])) {
+            return false;
+        }
+        copyIfAliased();
+        positions[index] -= PagedIndex.TRANSIENT;
+        return true;
+    }
+
     /** Offers the pinned messages, newest first; returns whether {@code pager} may accept more. */
     boolean pageOutPinned(PagedIndex.PageOutWriter pager) {
         for (int i = to - 1; i >= from && pinned > 0; i--) {

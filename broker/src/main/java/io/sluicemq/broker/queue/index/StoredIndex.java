@@ -58,6 +58,9 @@ public abstract class StoredIndex {
     private @Nullable Move move;
     private boolean loading;
     private boolean storeScheduled;
+    /** Whether entries stay in memory because the journal has refused their block. */
+    private boolean awaitsJournal;
+    private @Nullable Runnable afterStore;
     private boolean hasOpenedDirectory;
 
     /** @param onChanged runs after the heap size of the index has changed */
@@ -174,6 +177,29 @@ public abstract class StoredIndex {
         }
     }
 
+    /** Loads the first selected leaf, through the selected directories. */
+    final void loadLeaf(Predicate<IndexBlock> selected, ResultListener listener) {
+        boolean[] loadedLeaf = {false};
+        load(() -> {
+            IndexBlock next = loadedLeaf[0] ? null : find(selected);
+            loadedLeaf[0] = next == null || !next.isDirectory();
+            return next;
+        }, listener);
+    }
+
+    /** Loads the first leaf with a transient entry. The listener runs in a later task, while that leaf is in memory. */
+    public final void loadTransient(ResultListener listener) {
+        if (awaitsJournal) { // the leaves of repeated calls would pile up in memory
+            afterStore = () -> loadTransient(listener);
+        } else {
+            loadLeaf(IndexBlock::hasTransient, listener);
+        }
+    }
+
+    public final long transientEntries() {
+        return blocks.stream().mapToLong(each -> each.totals().entries() - each.durable().entries()).sum();
+    }
+
     private void loadNext() {
         IndexBlock block = requests.element().next.get();
         if (block == null) {
@@ -231,12 +257,17 @@ public abstract class StoredIndex {
     }
 
     private void runStore() {
+        awaitsJournal = false;
         storeScheduled = false;
         storeEntries();
         if (!loading) { // a request must not find the blocks that it has uncovered in a new directory
             storeDirectories();
         }
         onChanged.run();
+        if (afterStore instanceof Runnable task) {
+            afterStore = null;
+            task.run();
+        }
     }
 
     /** Returns null if the journal has no capacity, in which case storing is repeated when it has. */
@@ -249,6 +280,7 @@ public abstract class StoredIndex {
         IndexBlock block = store.write(contents, firstSequence, lastSequence);
         if (block == null && !storeScheduled) {
             storeScheduled = true;
+            awaitsJournal = true;
             store.whenWritable(this::runStore);
         }
         return block;

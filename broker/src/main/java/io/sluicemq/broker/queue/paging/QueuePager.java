@@ -293,7 +293,7 @@ public final class QueuePager {
     public boolean pageOut(PageOutBudget budget) {
         for (int level = 0; level < ready.levels() && hasExcessPinned(); level++) {
             if (ready.hasPaged(level)) {
-                ready.paged(level).pageOutPinned(new PinnedMessageWriter(level, budget));
+                ready.paged(level).pageOutPinned(new PinnedMessageWriter(level, budget, false));
                 updateMemoryUsage();
             }
         }
@@ -304,6 +304,17 @@ public final class QueuePager {
             }
         }
         updateMemoryUsage();
+        return !budget.isExhausted();
+    }
+
+    /** Pages out the pinned messages regardless of memory and turns; returns whether it finished. */
+    public boolean pageOutAllPinned(PageOutBudget budget) {
+        for (int level = 0; level < ready.levels() && pinned > 0; level++) {
+            if (ready.hasPaged(level)) {
+                ready.paged(level).pageOutPinned(new PinnedMessageWriter(level, budget, true));
+                updateMemoryUsage();
+            }
+        }
         return !budget.isExhausted();
     }
 
@@ -355,18 +366,20 @@ public final class QueuePager {
 
         private final int level;
         private final PageOutBudget budget;
+        private final boolean all;
 
-        PinnedMessageWriter(int level, PageOutBudget budget) {
+        PinnedMessageWriter(int level, PageOutBudget budget, boolean all) {
+            this.all = all;
             this.level = level;
             this.budget = budget;
         }
 
         @Override
         public long page(long sequence, Message message) {
-            if (budget.isExhausted() || !hasExcessPinned()) {
+            if (budget.isExhausted() || (!all && !hasExcessPinned())) {
                 return STOP;
             }
-            long position = queue.journal().writeTransient(message);
+            long position = all ? queue.journal().writeTransientNow(message) : queue.journal().writeTransient(message);
             if (position >= 0) {
                 budget.spend(queue.journal().lastRecordBytes());
                 queue.counters().addPagedOut(message.memoryBytes());

@@ -83,6 +83,23 @@ class ClusterForwardingTest {
         await().atMost(TIMEOUT).until(() -> "a".equals(cluster.admin("b").status().leader()));
     }
 
+    @Test
+    void shouldKeepTransientMessagesInATransfer() throws Exception {
+        String leader = cluster.admin("a").status().leader();
+        Channel channel = cluster.connect(leader.equals("a") ? "b" : "a").createChannel();
+        channel.queueDeclare("mixed", true, false, false, null);
+        channel.basicPublish("", "mixed", null, "first".getBytes(StandardCharsets.UTF_8));
+        EmbeddedCluster.publish(channel, "mixed", "persistent");
+        channel.basicPublish("", "mixed", null, "last".getBytes(StandardCharsets.UTF_8));
+        channel.waitForConfirmsOrDie(EmbeddedCluster.TIMEOUT.toMillis());
+
+        cluster.lead(leader.equals("c") ? "b" : "c");
+        cluster.lead(leader);
+
+        assertThat(EmbeddedCluster.drain(cluster.connect(leader).createChannel(), "mixed"))
+                .containsExactly("first", "persistent", "last");
+    }
+
     @AfterAll
     static void stop() throws Exception {
         cluster.close();

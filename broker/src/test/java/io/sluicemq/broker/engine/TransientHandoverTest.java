@@ -1,0 +1,185 @@
+package io.sluicemq.broker.engine;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.sluicemq.api.consumer.ConsumerSpec;
+import io.sluicemq.api.consumer.Delivery;
+import io.sluicemq.api.message.Message;
+import io.sluicemq.broker.engine.TestBroker.TestClient;
+import io.sluicemq.broker.engine.TestBroker.TestConsumer;
+import java.time.Duration;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.TimeUnit;
+import java.util.function.IntFunction;
+import java.util.stream.IntStream;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
+
+/** The transient messages of durable queues in a planned handover, and the pace at which they are paged out. */
+class TransientHandoverTest {
+
+    private static final Duration LIMIT = Duration.ofSeconds(2);
+    private static final long HOUR_MILLIS = 3_600_000;
+    private static final String PADDING = " ".repeat(400);
+
+    private JournaledTestBroker broker;
+    private TestClient client;
+
+    private void start(long memoryBytes) {
+        use(JournaledTestBroker.open(new JournaledTestBroker.Setup(2,
+                JournaledTestBroker.SMALL.withCompaction(0.5, 1 << 30)).withMemory(memoryBytes)));
+        client.declaresDurable("q", Map.of());
+        client.declaresDurable("other", Map.of());
+    }
+
+    private void use(JournaledTestBroker next) {
+        broker = next;
+        client = broker.connect(0);
+    }
+
+    /** Every fifth message is persistent. */
+    private static Message mixed(int number) {
+        return TestBroker.message("", "q", number + PADDING, number % 5 == 2, 0, Message.NO_TTL);
+    }
+
+    private void publish(int count, IntFunction<Message> messages) {
+        for (int first = 0; first < count; first += 10) {
+            IntStream batch = IntStream.range(first, first + 10);
+            client.does(() -> batch.forEach(i -> client.producers().publish(messages.apply(i), null)));
+        }
+    }
+
+    private void handOver() {
+        client.closes();
+        assertThat(broker.await(broker.engine.saveTransientMessages(LIMIT))).isZero();
+        use(broker.stopAndReopen());
+    }
+
+    private List<Integer> drain(String queue) {
+        TestConsumer consumer = new TestConsumer(client);
+        consumer.onDelivery = (to, delivery) -> {
+            to.port.written(delivery.windowBytes());
+            delivery.settle(Delivery.Outcome.ACCEPTED);
+        };
+        client.subscribes(new ConsumerSpec(queue, queue, false, false, false, 10, false, 0, Map.of()), consumer);
+        return consumer.texts().stream().map(text -> Integer.valueOf(text.strip())).toList();
+    }
+
+    private static List<Integer> numbers(int from, int to) {
+        return IntStream.range(from, to).boxed().toList();
+    }
+
+    /** With little memory, most messages are paged out and most of the index is in blocks. */
+    @ParameterizedTest
+    @ValueSource(longs = {128 << 10, 1L << 30})
+    void shouldKeepTheOrderAndDeliverEachMessageOnce(long memoryBytes) {
+        start(memoryBytes);
+        publish(600, TransientHandoverTest::mixed);
+        assertThat(broker.indexBlocks() > 0).isEqualTo(memoryBytes < 1 << 20);
+        client.gets("q");
+
+        handOver();
+
+        Delivery first = client.gets("q");
+        Delivery second = client.gets("q");
+        assertThat(first.redelivered()).isTrue();
+        assertThat(second.redelivered()).isFalse();
+        assertThat(second.message().durable()).isFalse();
+        client.settlesAll(List.of(first, second), Delivery.Outcome.ACCEPTED);
+        use(broker.crashAndReopen());
+        assertThat(drain("q")).isEqualTo(numbers(2, 600));
+        use(broker.crashAndReopen());
+        assertThat(client.depth("q")).isZero();
+        assertThat(broker.retainedRecords()).isZero();
+    }
+
+    @ParameterizedTest
+    @ValueSource(longs = {128 << 10, 1L << 30})
+    void shouldKeepScheduledMessagesInOrder(long memoryBytes) {
+        start(memoryBytes);
+        long due = client.loop.currentTimeMillis() + HOUR_MILLIS;
+        publish(600, i -> mixed(i).notBefore(due));
+
+        handOver();
+        handOver();
+
+        assertThat(client.depth("q")).isZero();
+        broker.loops.passTime(TimeUnit.MILLISECONDS.toNanos(HOUR_MILLIS));
+        broker.settle();
+        assertThat(drain("q")).isEqualTo(numbers(0, 600));
+    }
+
+    @Test
+    void shouldKeepASharedMessageInEachQueue() {
+        start(1L << 30);
+        client.binds("amq.fanout", "q");
+        client.binds("amq.fanout", "other");
+        publish(10, i -> TestBroker.message("amq.fanout", "", i + PADDING));
+
+        handOver();
+
+        assertThat(drain("q")).isEqualTo(numbers(0, 10));
+        use(broker.crashAndReopen());
+        assertThat(client.depth("q")).isZero();
+        assertThat(drain("other")).isEqualTo(numbers(0, 10));
+    }
+
+    @Test
+    void shouldFollowTheMovesOfSavedMessagesAfterACrash() {
+        start(128 << 10);
+        publish(1_000, i -> TestBroker.message("", i % 10 == 0 ? "q" : "other", i / 10 + PADDING));
+        handOver();
+        long first = broker.log().segmentUsage().getFirst().start();
+        drain("other");
+        broker.checkpoint(); // the second one starts compaction, so only the replay knows the new positions
+        assertThat(broker.log().contains(first)).as("the segment with the head of the queue").isFalse();
+
+        use(broker.crashAndReopen());
+
+        assertThat(drain("q")).isEqualTo(numbers(0, 100));
+    }
+
+    @Test
+    void shouldCountWhatItCannotSaveInTime() {
+        start(1L << 30);
+        publish(600, i -> TestBroker.message("", "q", i + PADDING));
+        client.closes();
+        broker.pauseDisk();
+
+        CompletableFuture<Long> lost = broker.engine.saveTransientMessages(LIMIT);
+        broker.settle();
+        broker.loops.advance(LIMIT.toNanos());
+        broker.resumeDisk();
+        use(broker.stopAndReopen());
+
+        assertThat(lost.resultNow()).isBetween(1L, 599L);
+        assertThat(drain("q")).isEqualTo(numbers(0, 600 - lost.resultNow().intValue()));
+    }
+
+    @ParameterizedTest
+    @ValueSource(booleans = {false, true})
+    void shouldPausePagingForAsLongAsItsCommitTookWhileClientsAwaitCommits(boolean replicated) {
+        start(1 << 20);
+        if (replicated) {
+            broker.disk.setReplicated();
+        }
+        client.publishesConfirmed(JournaledTestBroker.persistent("other", "0")).result();
+        publish(1_200, i -> TestBroker.message("", "q", i + PADDING));
+        broker.pauseDisk();
+        publish(10, i -> TestBroker.message("", "q", 1_200 + i + PADDING));
+        broker.loops.advance(TimeUnit.MILLISECONDS.toNanos(20));
+        broker.resumeDisk();
+        long end = broker.log().end();
+
+        publish(10, i -> TestBroker.message("", "q", 1_210 + i + PADDING));
+        broker.advanceMillis(15);
+        assertThat(broker.log().end() == end).isEqualTo(replicated);
+        broker.advanceMillis(10);
+
+        assertThat(broker.log().end()).isGreaterThan(end);
+        assertThat(drain("q")).isEqualTo(numbers(0, 1_220));
+    }
+}
