@@ -83,7 +83,7 @@ public final class ClientRelay implements Protocol {
         } else if (target != null && now - contactNanos >= PROBE_INTERVAL_NANOS) {
             contactNanos = now;
             Loop loop = loops.getFirst();
-            loop.execute(() -> connector.connect(
+            loop.execute(() -> connectors.getFirst().connect(
                     target.url(), target.tls(), loop, new ForwardPortProbe(node, this::onAccepted)));
         }
         return responded;
