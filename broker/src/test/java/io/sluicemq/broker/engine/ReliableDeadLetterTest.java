@@ -244,6 +244,36 @@ class ReliableDeadLetterTest {
         assertDrains("ActiveMQ.DLQ", 0, 3);
     }
 
+    @Test
+    void shouldKeepTheOrderOfMessagesThatExpireInTheSameMillisecond() {
+        start(AT_MOST_ONCE);
+        bind("dead", Map.of());
+        client.publishes(TestBroker.message("", "q", "stays"));
+        client.does(() -> IntStream.range(0, 20)
+                .forEach(i -> client.producers().publish(TestBroker.message("", "q", "m" + i, 0, 100), null, null)));
+
+        broker.advanceMillis(200);
+
+        assertThat(take("q")).isEqualTo("stays");
+        assertDrains("dead", 0, 20);
+    }
+
+    @Test
+    void shouldNotLetANewMessageOvertakeOneThatHasExpiredButIsStillReady() {
+        start(AT_MOST_ONCE);
+        bind("dead", Map.of());
+        client = broker.connect(broker.queue("q").loop().index());
+        client.publishes(TestBroker.message("", "q", "m0", 0, 100));
+
+        client.does(() -> {
+            broker.loops.passTime(200_000_000);
+            client.producers().publish(TestBroker.message("", "q", "m1", 0, 0), null, null);
+        });
+        broker.advanceMillis(1);
+
+        assertDrains("dead", 0, 2);
+    }
+
     private static AddressRule limit(AddressFullPolicy policy) {
         return AddressRule.of("dead").with(MAX_SIZE_MESSAGES, 1L).with(ADDRESS_FULL_POLICY, policy);
     }

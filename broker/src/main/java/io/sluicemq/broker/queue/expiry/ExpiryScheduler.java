@@ -78,11 +78,14 @@ public final class ExpiryScheduler {
         }
     }
 
-    /** Tracks a ready entry with an expiry time; expires it immediately if that has passed. */
+    /**
+     * Tracks a ready entry with an expiry time. If that has passed, the entry expires immediately, unless it would overtake
+     * expired entries that are still ready.
+     */
     public void track(QueueEntry entry) {
         index(entry);
         long now = queue.clock().millis();
-        if (entry.steadyExpiryMillis() <= now && !mustSuspend()) {
+        if (entry.steadyExpiryMillis() <= now && !mustSuspend() && entry == queue.expiryIndex().first()) {
             queue.dequeue().evict(entry, RemovalReason.EXPIRED);
         } else if (entry.steadyExpiryMillis() < timerMillis) {
             startTimer(entry.steadyExpiryMillis(), now);

@@ -18,6 +18,10 @@ public final class ExpiryIndex {
     /** Keeps the cost of rebuilding proportional to the bytes that it frees. */
     private static final long STALE_BYTES_PER_ENTRY = 256;
 
+    /** Messages that expire in the same millisecond are dead-lettered in the order of their arrival. */
+    private static final Comparator<QueueEntry> ORDER =
+            Comparator.comparingLong(QueueEntry::steadyExpiryMillis).thenComparingLong(QueueEntry::sequence);
+
     private final ReadyMessages ready;
     private @Nullable PriorityQueue<QueueEntry> heap;
     private int stale;
@@ -35,7 +39,7 @@ public final class ExpiryIndex {
             return;
         }
         if (heap == null) {
-            heap = new PriorityQueue<>(Comparator.comparingLong((QueueEntry e) -> e.steadyExpiryMillis()));
+            heap = new PriorityQueue<>(ORDER);
         }
         entry.setInExpiryHeap(true);
         heap.add(entry);
@@ -65,7 +69,7 @@ public final class ExpiryIndex {
 
     private void rebuild(PriorityQueue<QueueEntry> all) {
         PriorityQueue<QueueEntry> live =
-                new PriorityQueue<>(Comparator.comparingLong((QueueEntry e) -> e.steadyExpiryMillis()));
+                new PriorityQueue<>(ORDER);
         for (QueueEntry entry : all) {
             if (entry.isReady()) {
                 live.add(entry);
@@ -95,7 +99,7 @@ public final class ExpiryIndex {
             heap = null;
             return fromOrder;
         }
-        return fromOrder == null || fromHeap.steadyExpiryMillis() < fromOrder.steadyExpiryMillis()
+        return fromOrder == null || ORDER.compare(fromHeap, fromOrder) < 0
                 ? fromHeap
                 : fromOrder;
     }
