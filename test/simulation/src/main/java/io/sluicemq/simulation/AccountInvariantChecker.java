@@ -230,11 +230,11 @@ final class AccountInvariantChecker {
         InvariantViolationError.unless(atGates == gates.size(),
                 "%d tickets are at gates, but only %d belong to blocked requests",
                 gates.size(), atGates);
-        BrokerCounters counters = view.counters();
-        InvariantViolationError.unless(
-                messages == counters.parkedMessages() && bytes == counters.get(Counter.PARKED_BYTES),
+        long parkedMessages = view.count(Counter.PARKED_MESSAGES);
+        long parkedBytes = view.count(Counter.PARKED_BYTES);
+        InvariantViolationError.unless(messages == parkedMessages && bytes == parkedBytes,
                 "%d messages of %d bytes are parked, but the broker counts %d of %d bytes", messages, bytes,
-                counters.parkedMessages(), counters.get(Counter.PARKED_BYTES));
+                parkedMessages, parkedBytes);
     }
 
     private Map<AdmissionRequest, CapacityAccount> gatesByHolder() {
@@ -345,7 +345,7 @@ final class AccountInvariantChecker {
                 checkAgainstModel(queue, waiting);
             }
         }
-        long ofRemoved = view.counters().unsettledMessages() - allUnsettled;
+        long ofRemoved = view.count(Counter.UNSETTLED_MESSAGES) - allUnsettled;
         long totalDeadLetters = backlog + deadLetterCount.values().stream().mapToLong(each -> each).sum();
         for (CapacityAccount exchange : view.exchanges()) {
             InvariantViolationError.unless(
@@ -387,7 +387,7 @@ final class AccountInvariantChecker {
                     - 2L * Message.OVERHEAD_BYTES * queue.gauges().unsettled();
         }
         // A message in several queues is charged once.
-        long used = Math.min(bytes, counters().messageBytes()) - unsentBytes;
+        long used = Math.min(bytes, view.count(Counter.MESSAGE_BYTES)) - unsentBytes;
         InvariantViolationError.unless(used <= plan.memoryBytes() + plan.loops() * (64L << 10),
                 "queues keep %d bytes in memory with a budget of %d", used, plan.memoryBytes());
     }
@@ -408,7 +408,7 @@ final class AccountInvariantChecker {
      * already over its budget. The allowance for reads does not accumulate.
      */
     void checkBudget(SimulationProfile plan) {
-        long used = counters().messageBytes();
+        long used = view.count(Counter.MESSAGE_BYTES);
         long excess = used - plan.memoryBytes() - plan.loops() * (64L << 10);
         long published = unavoidableBytes + (overBudget ? 0 : recentBytes);
         // Reads get an eighth of the budget, but each loop may always read one message, which has at most 12 KiB here.
@@ -445,7 +445,7 @@ final class AccountInvariantChecker {
     }
 
     long parkedByClients() {
-        return view.counters().parkedMessages() - blockedDeadLetters();
+        return view.count(Counter.PARKED_MESSAGES) - blockedDeadLetters();
     }
 
     /** Describes all blocked producers. */

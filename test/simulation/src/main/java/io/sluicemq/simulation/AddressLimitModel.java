@@ -24,6 +24,8 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.Predicate;
 import java.util.random.RandomGenerator;
 
@@ -47,16 +49,24 @@ final class AddressLimitModel {
     private int oldest;
     private long changes;
 
-    /** Limits and slow consumer settings applied together. */
-    private record Setting(AddressSettings addresses, AddressLimits host) {
+    /** Limits and slow consumer settings applied together. The oracles ask after every step, so it caches the merged rules. */
+    private record Setting(AddressSettings addresses, AddressLimits host, Map<String, AddressLimits> limits,
+            Map<String, Optional<SlowConsumerPolicy>> policies) {
+
+        Setting(AddressSettings addresses, AddressLimits host) {
+            this(addresses, host, new ConcurrentHashMap<>(), new ConcurrentHashMap<>());
+        }
 
         AddressLimits of(String address) {
-            return addresses.limitsOf(address);
+            return limits.computeIfAbsent(address, addresses::limitsOf);
         }
 
         boolean has(SlowConsumerPolicy policy, String queue) {
-            SlowConsumerSettings rule = addresses.ruleOf(queue).slowConsumer();
-            return rule != null && rule.policy() == policy;
+            return policies.computeIfAbsent(queue, this::policyOf).orElse(null) == policy;
+        }
+
+        private Optional<SlowConsumerPolicy> policyOf(String queue) {
+            return Optional.ofNullable(addresses.ruleOf(queue).slowConsumer()).map(SlowConsumerSettings::policy);
         }
 
         /** Whether the oldest messages may be evicted. */

@@ -1,5 +1,6 @@
 package io.sluicemq.broker.engine;
 
+import io.sluicemq.api.admin.Counter;
 import io.sluicemq.broker.eventloop.QueueProxy;
 import io.sluicemq.broker.eventloop.RoutingResult;
 import io.sluicemq.broker.flow.AdmissionController;
@@ -175,6 +176,15 @@ public final class EngineInspector {
         ResourceAlarmMonitor alarms = engine.context(0).alarms();
         return alarms.hasDiskAlarm() || alarms.blocksAllProducers()
                 || (alarms.hasMemoryAlarm() && RoutingResult.of(request.targets()).exceedsMemoryShare());
+    }
+
+    /** Reads one counter, which is much cheaper than a snapshot. Not for those that only a snapshot updates. */
+    public long count(Counter counter) {
+        long sum = 0;
+        for (int i = 0; i < engine.loops(); i++) {
+            sum += engine.context(i).metrics().counters().get(counter);
+        }
+        return sum;
     }
 
     public BrokerCounters counters() {

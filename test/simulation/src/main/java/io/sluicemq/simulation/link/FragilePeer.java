@@ -1,10 +1,9 @@
 package io.sluicemq.simulation.link;
 
+import static java.nio.charset.StandardCharsets.ISO_8859_1;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import io.netty.buffer.ByteBuf;
-import io.netty.buffer.ByteBufUtil;
-import io.netty.buffer.Unpooled;
 import io.sluicemq.api.transport.ProtocolEngine;
 import io.sluicemq.api.transport.TransportConnection;
 import java.util.function.Consumer;
@@ -12,8 +11,6 @@ import java.util.function.Consumer;
 /** A server that closes the connection with an error when it receives {@link GeneratedMessage#FATAL_TEXT}. */
 record FragilePeer(ProtocolEngine server, TransportConnection transport, Consumer<ByteBuf> closeFrame)
         implements ProtocolEngine {
-
-    private static final ByteBuf FATAL = Unpooled.copiedBuffer(GeneratedMessage.FATAL_TEXT, UTF_8);
 
     /** Writes a close frame with {@code amqp:decode-error} (AMQP 1.0, §2.7.9). */
     static void writeAmqp10Close(ByteBuf out) {
@@ -26,7 +23,7 @@ record FragilePeer(ProtocolEngine server, TransportConnection transport, Consume
 
     @Override
     public void input(ByteBuf in) {
-        if (ByteBufUtil.indexOf(FATAL, in) < 0) {
+        if (!in.toString(ISO_8859_1).contains(GeneratedMessage.FATAL_TEXT)) {
             server.input(in);
         } else {
             closeFrame.accept(transport.out());
