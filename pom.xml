@@ -74,6 +74,8 @@
     </junit.parameters>
     <!-- The default tier, which the profile "full" and "test/run release" extend. See CONTRIBUTING.md. -->
     <test.tier>default</test.tier>
+    <!-- For test/system and test/interop. Each further JVM must load and compile the broker and the clients again. -->
+    <test.tier.forks>2</test.tier.forks>
     <excludedGroups>full,extended</excludedGroups>
     <contract.clients>RABBITMQ,QPID_JMS</contract.clients>
     <analysis.phase>none</analysis.phase>
@@ -673,6 +675,7 @@
       <id>full</id>
       <properties>
         <test.tier>full</test.tier>
+        <test.tier.forks>3</test.tier.forks>
         <excludedGroups>extended</excludedGroups>
         <contract.clients/>
         <analysis.phase>verify</analysis.phase>

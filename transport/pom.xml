@@ -58,6 +58,7 @@
   <properties>
     <!-- TLS and bulk transfers need the optimizing compiler. -->
     <test.jit>${test.jit.optimizing}</test.jit>
-    <test.module.flags>-Dio.netty.leakDetection.level=paranoid</test.module.flags>
+    <!-- Every buffer is tracked, but a stack trace for each read or write would dominate the tests. -->
+    <test.module.flags>-Dio.netty.leakDetection.level=paranoid -Dio.netty.leakDetection.acquireAndReleaseOnly=true</test.module.flags>
   </properties>
 </project>

@@ -13,7 +13,7 @@
   <properties>
     <!-- Password hashing and TLS need the optimizing compiler. -->
     <test.jit>${test.jit.optimizing}</test.jit>
-    <integration.forks>3</integration.forks>
+    <integration.forks>${test.tier.forks}</integration.forks>
     <broker-j.version>10.1.0</broker-j.version>
     <spring.version>7.1.0</spring.version>
     <!-- Tests run against this broker instead of an embedded one, if set. -->

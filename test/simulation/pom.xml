@@ -11,8 +11,8 @@
   <artifactId>sluicemq-test-simulation</artifactId>
   <description>Deterministic simulation of the broker core, the journal and links between brokers.</description>
   <properties>
-    <!-- Long simulations need the optimizing compiler. -->
-    <test.jit>${test.jit.optimizing}</test.jit>
+    <!-- The probes slow the simulations down, and the other tests reach the coverage floors without them. -->
+    <jacoco.skip>true</jacoco.skip>
   </properties>
   <dependencies>
     <dependency>

@@ -13,7 +13,7 @@
   <properties>
     <!-- Checking 100 MiB messages needs the optimizing compiler. -->
     <test.jit>${test.jit.optimizing}</test.jit>
-    <integration.forks>3</integration.forks>
+    <integration.forks>${test.tier.forks}</integration.forks>
     <axe-core.version>4.11.1</axe-core.version>
     <!-- Optional directory for screenshots. -->
     <console.shots/>

@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import com.rabbitmq.client.Channel;
 import com.rabbitmq.client.Connection;
 import com.rabbitmq.client.MessageProperties;
+import io.sluicemq.cli.admin.WhyBlockedCommand;
 import io.sluicemq.dist.Main;
 import io.sluicemq.harness.BrokerUnderTest;
 import io.sluicemq.interop.lab.BackgroundPublisher;
@@ -13,6 +14,8 @@ import io.sluicemq.interop.lab.DeliveryRecorder;
 import io.sluicemq.interop.lab.InteropFixture;
 import io.sluicemq.interop.lab.Spec;
 import java.io.BufferedReader;
+import java.io.PrintWriter;
+import java.io.StringWriter;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -28,6 +31,7 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.condition.DisabledIfSystemProperty;
 import org.junit.jupiter.api.io.TempDir;
+import picocli.CommandLine;
 
 /** Runs {@code sluicemq why} and {@code sluicemq reload} against a broker process with blocked producers. */
 @DisabledIfSystemProperty(named = "interop.uri", matches = ".+", disabledReason = "needs a dedicated broker process")
@@ -87,6 +91,17 @@ class BlockedProducerDiagnosticsTest {
         return new ProcessBuilder(command).redirectError(dir.resolve("log").toFile()).start();
     }
 
+    /** Runs {@code why} in this JVM, which saves the start of another. */
+    private List<String> why(String... arguments) {
+        List<String> all = new ArrayList<>(List.of(arguments));
+        all.addAll(List.of("--data", data()));
+        StringWriter out = new StringWriter();
+        int exitCode = new CommandLine(new WhyBlockedCommand()).setCaseInsensitiveEnumValuesAllowed(true)
+                .setOut(new PrintWriter(out, true)).execute(all.toArray(String[]::new));
+        assertThat(exitCode).as("%s", out).isZero();
+        return out.toString().lines().toList();
+    }
+
     /** Runs a command, checks that it succeeds and returns its output. */
     private List<String> output(String... arguments) throws Exception {
         List<String> all = new ArrayList<>(List.of(arguments));
@@ -127,14 +142,14 @@ class BlockedProducerDiagnosticsTest {
         assertThat(lines.get(4)).isEqualTo("    queue orders: 13 ready, 7 unacknowledged");
         assertThat(lines.get(5)).matches("      consumer " + Pattern.quote(mailbox.tag()) + " of 127\\.0\\.0\\.1:"
                 + port(consuming) + " -> .*: 7 unacknowledged, acknowledges 0\\.0 per second");
-        assertThat(output("why", "127.0.0.1:" + port(publishing))).anyMatch(line -> line.contains("channel 2 of "));
+        assertThat(why("127.0.0.1:" + port(publishing))).anyMatch(line -> line.contains("channel 2 of "));
 
         // Raising the limit unblocks the producer.
         limit(100);
         assertThat(output("reload")).first().asString().endsWith("changed address-settings.");
         sender.shouldFinish();
         lab.channel().queuePurge("orders"); // on a slow machine, its backlog would be an incident
-        assertThat(output("why")).containsExactly("No producer is blocked and no address is full.");
+        assertThat(why()).containsExactly("No producer is blocked and no address is full.");
         slow.basicAck(0, true);
     }
 
