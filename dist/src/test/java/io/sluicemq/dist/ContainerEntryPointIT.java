@@ -100,6 +100,7 @@ class ContainerEntryPointIT {
 
     /** Every node creates the user, but only that of the node that creates the cluster counts. */
     @Test
+    @Tag("extended")
     void shouldGiveAClusterTheFirstUserOfItsFirstNode() throws Exception {
         assumeTrue(ScriptRunner.succeeds("curl", "--version"), "Missing prerequisite: curl (Debian package curl)");
         String config = Files.writeString(dir.resolve("cluster.yaml"),

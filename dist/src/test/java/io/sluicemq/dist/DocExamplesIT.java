@@ -8,6 +8,7 @@ import java.nio.file.Path;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
@@ -30,6 +31,11 @@ class DocExamplesIT {
     /** Covered by {@link CliDocsIT}. */
     private static final String COMMAND_LINE = "docs/reference/cli.md";
 
+    /** These pages start many processes or hash passwords. */
+    private static final Set<String> SLOW_PAGES = Set.of("docs/guides/disaster-recovery.md",
+            "docs/guides/first-broker.md", "docs/guides/history.md", "docs/guides/messages.md",
+            "docs/guides/security.md", "docs/reference/storage.md");
+
     /** A page that contains {@code marker} needs a tool, without which the shell command {@code probe} fails. */
     private record Prerequisite(String marker, String name, String probe) {}
 
@@ -50,7 +56,15 @@ class DocExamplesIT {
     private static final Map<String, Future<List<String>>> RUNS = new HashMap<>();
     private static ExecutorService threads;
 
-    static List<DocPage> pages() {
+    static List<DocPage> quickPages() {
+        return pages().stream().filter(page -> !SLOW_PAGES.contains(page.name())).toList();
+    }
+
+    static List<DocPage> slowPages() {
+        return pages().stream().filter(page -> SLOW_PAGES.contains(page.name())).toList();
+    }
+
+    private static List<DocPage> pages() {
         return DocPage.all().stream()
                 .filter(page -> !page.name().equals(COMMAND_LINE))
                 .filter(page -> DocPageRunner.hasRunnableBlocks(page) || !page.blocks("yaml").isEmpty())
@@ -58,11 +72,15 @@ class DocExamplesIT {
     }
 
     @BeforeAll
-    static void begin() throws Exception {
-        Path installation = TestInstallation.get().home();
+    static void begin() {
         threads = Executors.newFixedThreadPool(PARALLELISM);
-        for (DocPage page : pages()) {
-            if (missing(page) == null) {
+    }
+
+    /** Starts the pages that have not been started. */
+    private static void start(List<DocPage> pages) throws Exception {
+        Path installation = TestInstallation.get().home();
+        for (DocPage page : pages) {
+            if (!RUNS.containsKey(page.name()) && missing(page) == null) {
                 Path dir = Files.createDirectory(temp.resolve(page.name().replaceAll("\\W", "-")));
                 RUNS.put(page.name(), threads.submit(() -> new DocPageRunner(page, dir, installation).run()));
             }
@@ -75,8 +93,21 @@ class DocExamplesIT {
     }
 
     @ParameterizedTest
-    @MethodSource("pages")
+    @MethodSource("quickPages")
     void shouldRunPageExamples(DocPage page) throws Exception {
+        start(quickPages());
+        assertPassed(page);
+    }
+
+    @ParameterizedTest
+    @MethodSource("slowPages")
+    @Tag("extended")
+    void shouldRunSlowPageExamples(DocPage page) throws Exception {
+        start(slowPages());
+        assertPassed(page);
+    }
+
+    private static void assertPassed(DocPage page) throws Exception {
         String missing = missing(page);
         assumeTrue(missing == null, () -> "Missing prerequisite: " + missing);
 

@@ -25,6 +25,7 @@ class LinkExamplesIT {
     }
 
     @Test
+    @Tag("extended")
     void shouldRunTheFederationExample() throws Exception {
         assertThat(run("federation")).containsSubsequence("Received 10 messages.", "with-a", "Received 190 messages.");
     }

@@ -272,7 +272,7 @@ class FullAddressCasesTest {
 
     /** On a single loop tasks are called directly, so wake-ups must not recurse. */
     @Test
-    @Tag("full")
+    @Tag("extended")
     void shouldWakeAHundredThousandProducers() {
         QueueSpec own = new QueueSpec("q", false, true, false, Map.of()); // on its client's loop
         first.<QueueStatus>asks(reply -> first.client.topology().declareQueue(own, reply)).result();

@@ -273,6 +273,7 @@ class IndexBlockTest {
 
     @ParameterizedTest
     @ValueSource(booleans = {false, true})
+    @Tag("extended")
     void shouldMoveABacklogWhoseIndexExceedsTheMemoryOfBothBrokers(boolean scheduled) {
         start(Map.of());
         fill(20 * COUNT, i -> scheduled ? scheduled(i) : plain(i));

@@ -113,7 +113,7 @@ class SlowConsumerSettingsResolverTest {
     /** Rescanning all bindings on each bind would take minutes. */
     @Test
     @Timeout(60)
-    @Tag("full")
+    @Tag("extended")
     void shouldScaleToManyBindingsPerQueue() {
         at.topicRule("stocks.#", count(SlowConsumerPolicy.DELETE, 10));
         String queue = at.subscription(at.client, "stocks.us");

@@ -11,6 +11,7 @@ import org.junit.jupiter.api.Test;
 class ConservationSimulationTest {
 
     @Test
+    @Tag("extended")
     void shouldAccountForEveryConfirmedMessage() {
         assertThat(run(1, 12))
                 .containsKeys("confirm", "acknowledge", "reject", "retry", "reload", "disconnect", "restart", "audit")

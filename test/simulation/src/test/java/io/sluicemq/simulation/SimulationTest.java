@@ -30,6 +30,7 @@ class SimulationTest {
 
     @ParameterizedTest
     @ValueSource(longs = 1001)
+    @Tag("extended")
     void shouldRespectLimitsAndLoseNoWakeUp(long first) {
         SimulationStatistics statistics = new SimulationStatistics();
         for (long seed = first; seed < first + SimulationSeeds.scaled(42); seed++) {
@@ -48,6 +49,7 @@ class SimulationTest {
     /** Consumers have limits and are drained, and some messages are delayed. */
     @ParameterizedTest
     @ValueSource(longs = 2001)
+    @Tag("extended")
     void shouldKeepToTheCreditOfConsumersAndToDelays(long first) {
         for (long seed = first; seed < first + SimulationSeeds.scaled(25); seed++) {
             run(seed, seed % 2 == 0, true, false);
@@ -56,6 +58,7 @@ class SimulationTest {
 
     @ParameterizedTest
     @ValueSource(longs = 3001)
+    @Tag("extended")
     void shouldRespectGroupsFiltersAndBrowsers(long first) {
         for (long seed = first; seed < first + SimulationSeeds.scaled(25); seed++) {
             run(seed, seed % 2 == 0, seed % 3 == 0, true);

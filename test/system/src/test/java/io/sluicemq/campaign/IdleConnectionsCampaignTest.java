@@ -21,6 +21,7 @@ class IdleConnectionsCampaignTest {
     }
 
     @Test
+    @Tag("extended")
     void shouldKeepIdleConnectionsCheapAndQuick() {
         // the latency limit allows for a loaded machine; the default is 100 ms
         int exit = run("--connections", "100", "--messages", "200", "--max-heap-mib", "30", "--max-millis", "1000");

@@ -11,7 +11,7 @@ import org.junit.jupiter.api.Test;
 import picocli.CommandLine;
 
 /** Two rounds of the campaign. */
-@Tag("full")
+@Tag("extended")
 class PermissionsCampaignTest {
 
     @Test

@@ -21,6 +21,7 @@ class RandomOperationsCampaignTest {
     }
 
     @Test
+    @Tag("extended")
     void shouldNotLeakAfterRandomOperations() {
         int exit = run("--seconds", "10");
         assertThat(exit).as("output: %s", output.toString(StandardCharsets.UTF_8)).isZero();

@@ -10,7 +10,7 @@ import org.junit.jupiter.api.Test;
 import picocli.CommandLine;
 
 /** A short run of the link crash campaign, with one round of each kind of failure. */
-@Tag("full")
+@Tag("extended")
 class BridgeCrashCampaignTest {
 
     @Test

@@ -42,6 +42,7 @@ class CrashCampaignTest {
 
     /** A kill does not lose the page cache, so unsynced writes must survive it. */
     @Test
+    @Tag("extended")
     void shouldLoseNothingToAKillBetweenSyncs() {
         int exit = run("--rounds", "2", "--max-load-millis", "1500", "--sync", "interval",
                 "--dir", temp.resolve("campaign").toString());

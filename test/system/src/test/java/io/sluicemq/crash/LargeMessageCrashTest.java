@@ -32,7 +32,7 @@ import org.junit.jupiter.api.io.TempDir;
  * Artemis leaked large-message data after a crash or client disconnect (ARTEMIS-4193, ARTEMIS-4233). Use
  * {@code -Dcrash.large.messages=50 -Dcrash.large.mebibytes=20} for the reported scale.
  */
-@Tag("full")
+@Tag("extended")
 class LargeMessageCrashTest {
 
     private static final int MESSAGES = Integer.getInteger("crash.large.messages", 16);

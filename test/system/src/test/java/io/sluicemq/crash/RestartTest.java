@@ -84,6 +84,7 @@ class RestartTest {
     /** LavinMQ #1910: starting with a fully acknowledged segment crashed on first use. */
     @ParameterizedTest
     @ValueSource(booleans = {true, false})
+    @Tag("extended")
     void shouldStartWithAFullyAcknowledgedJournal(boolean graceful) throws Exception {
         try (BrokerProcess broker = start()) {
             CrashTestMessages.publish(broker, QUEUE, 0, 1_000, 100);
@@ -184,6 +185,7 @@ class RestartTest {
 
     @ParameterizedTest
     @EnumSource(names = "BEGINNING_OF_A_RECORD")
+    @Tag("extended")
     void shouldTruncateATornTailAndLogItsLength(Tear tear) throws Exception {
         try (BrokerProcess broker = start()) {
             CrashTestMessages.publish(broker, QUEUE, 0, 500, 1_000);
@@ -218,6 +220,7 @@ class RestartTest {
     }
 
     @Test
+    @Tag("extended")
     void shouldNotStartWithACorruptJournal() throws Exception {
         try (BrokerProcess broker = start()) {
             CrashTestMessages.publish(broker, QUEUE, 0, 2_000, 1_000);
@@ -253,6 +256,7 @@ class RestartTest {
     }
 
     @Test
+    @Tag("extended")
     void shouldNotModifyAJournalDirectoryWithUnknownFiles() throws Exception {
         try (BrokerProcess broker = start()) {
             CrashTestMessages.publish(broker, QUEUE, 0, 10, 100);

@@ -24,6 +24,7 @@ class StorageCampaignsTest {
     }
 
     @Test
+    @Tag("extended")
     void shouldRecoverEveryIntactMessage() {
         assertThat(run(new CorruptionCampaign(out), "--faults", "36", "--seed", "1")).contains("loss reported");
     }

@@ -135,6 +135,7 @@ class DiskExhaustionTest {
 
     @Test
     @Exhausts(resource = Resource.DISK, by = {ONE_LARGE_HOLDER, MANY_SMALL_HOLDERS})
+    @Tag("extended")
     void shouldStopOnlyAForgottenQueueAndThenOnlyAUserWithManyQueues() throws Exception {
         start("");
         exhaustWithAForgottenQueue();

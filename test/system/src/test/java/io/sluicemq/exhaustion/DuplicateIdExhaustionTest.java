@@ -24,7 +24,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
 
 /** A cache of IDs stays full and evicts, so recovery means that it still detects each user's resends. */
-@Tag("full")
+@Tag("extended")
 class DuplicateIdExhaustionTest {
 
     @ParameterizedTest

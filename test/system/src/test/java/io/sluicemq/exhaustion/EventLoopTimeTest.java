@@ -22,7 +22,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
 /** One user keeps the only event loop busy with messages that match 1,000 MQTT filters of 102 levels. */
-@Tag("full")
+@Tag("extended")
 @Timeout(240)
 class EventLoopTimeTest {
     private static final int FILTERS = 1000;

@@ -12,7 +12,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
 /** Nothing can stop a client that publishes with QoS 0, and a read pause would also stop its subscriptions. */
-@Tag("full")
+@Tag("extended")
 class RetainedFloodTest {
     private static final int RETAIN = 1;
 

@@ -137,6 +137,7 @@ class ClusterFailoverTest {
     }
 
     @Test
+    @Tag("extended")
     void shouldCompleteNothingWhileBothFollowersArePaused() throws Exception {
         cluster.clusterKeys = "election-timeout: 5s,";
         List<BrokerProcess> followers = List.of(cluster.fork("b"), cluster.fork("c"));

@@ -63,6 +63,7 @@ class ManyBlockedConnectionsTest {
 
     @ParameterizedTest
     @CsvSource({"ACTIVEMQ_6, 300, 1000000", "RABBITMQ, 150, 900000"})
+    @Tag("extended")
     void shouldBlockOnlyTheProducersOfTheFullQueue(ContractClient client, int count, int bytes) throws Exception {
         block(256, client, count, 1, bytes);
     }

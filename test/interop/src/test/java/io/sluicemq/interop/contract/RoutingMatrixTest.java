@@ -138,6 +138,7 @@ class RoutingMatrixTest {
     }
 
     @Test
+    @Tag("extended")
     void shouldRouteTheWholeMatrix() throws Exception {
         verify(cells(List.of(Creation.values()), CLIENTS), producers(CLIENTS));
     }

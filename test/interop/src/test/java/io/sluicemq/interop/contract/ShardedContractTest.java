@@ -14,5 +14,6 @@ class ShardedContractTest {
     class Xa extends XaContractTest {}
 
     @Nested
+    @Tag("extended")
     class FullAddresses extends FullAddressContractTest {}
 }

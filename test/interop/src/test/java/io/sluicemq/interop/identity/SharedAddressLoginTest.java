@@ -72,6 +72,7 @@ class SharedAddressLoginTest {
     @ParameterizedTest
     @CsvSource({"RABBITMQ, reply-code=506", "QPID_JMS, temporary", "QPID_0_10, try again", "ARTEMIS, try again",
         "ACTIVEMQ_6, try again", "STOMP, try again", "MQTT, Broker unavailable", "HTTP, try again"})
+    @Tag("extended")
     void shouldThrottleTheAddressOnlyIfManyNamesFail(String client, String tryAgain) throws Exception {
         HashedPassword password = HashedPassword.ofConfigured("secret");
         try (IdentityBroker broker = start(password)) {

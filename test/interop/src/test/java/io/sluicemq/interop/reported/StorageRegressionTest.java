@@ -103,6 +103,7 @@ class StorageRegressionTest {
     @Test
     @BugReport("ARTEMIS-2123")
     @Spec("RabbitMQ paging of queues")
+    @Tag("extended")
     void shouldReclaimDiskSpaceWhenTheLastSubscriberCatchesUp() throws Exception {
         try (EmbeddedBroker broker = start("4MiB")) {
             InteropFixture lab = InteropFixture.at(broker);

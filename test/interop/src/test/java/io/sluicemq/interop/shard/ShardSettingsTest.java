@@ -211,6 +211,7 @@ class ShardSettingsTest {
     }
 
     @Test
+    @Tag("extended")
     void shouldMakeAnExistingClusterTheCatalogShardAndSurviveTheLossOfItsLeader() throws Exception {
         shards = new ShardedBrokers(directory, "a", "b");
         shards.yaml = ADMIN + SLOW_LOGINS + "http: {enabled: true, port: 0}\n";

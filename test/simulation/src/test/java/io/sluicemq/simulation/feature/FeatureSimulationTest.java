@@ -14,6 +14,7 @@ class FeatureSimulationTest {
     private static final long STEPS = 2000;
 
     @Test
+    @Tag("extended")
     void shouldKeepTheGuaranteesOfEachFeatureUnderAnySchedule() {
         Map<FeatureEvent, Long> events = run(1, 25);
 

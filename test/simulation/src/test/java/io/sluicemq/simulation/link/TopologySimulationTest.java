@@ -8,7 +8,7 @@ import java.util.TreeMap;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
-@Tag("full")
+@Tag("extended")
 class TopologySimulationTest {
 
     @Test

@@ -6,6 +6,7 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -15,8 +16,14 @@ import org.junit.jupiter.params.provider.EnumSource;
 @Tag("full")
 class BaselineUpgradeTest {
 
+    @Test
+    void shouldKeepEverythingOfASingleBroker(@TempDir Path directory) throws Exception {
+        shouldKeepEverything(UpgradeScenario.SINGLE_KILL, directory);
+    }
+
     @ParameterizedTest
-    @EnumSource(names = {"SINGLE_KILL", "SINGLE_BACKUP", "SHARDS_KILL", "CLUSTER_KILL"})
+    @Tag("extended")
+    @EnumSource(names = {"SINGLE_BACKUP", "SHARDS_KILL", "CLUSTER_KILL"})
     @Timeout(value = 5, unit = TimeUnit.MINUTES)
     void shouldKeepEverything(UpgradeScenario scenario, @TempDir Path directory) throws Exception {
         try (var processes = ClusterProcesses.direct(directory, Duration.ofSeconds(5))) {

@@ -11,7 +11,7 @@ import org.junit.jupiter.api.Timeout;
 import picocli.CommandLine;
 
 /** A short run of the cluster fault campaign, without restarts, which cost the most CPU time. */
-@Tag("full")
+@Tag("extended")
 class ClusterFaultCampaignTest {
     @Test
     @Timeout(400)

@@ -59,6 +59,7 @@ class CoreUploadTest {
 
     /** No upload passes 1.5 MB until all have reached it. */
     @Test
+    @Tag("extended")
     void shouldStoreTheConcurrentUploadsOf150Connections() throws Exception {
         Phaser together = new Phaser(150);
         List<Future<String>> uploads = new ArrayList<>();

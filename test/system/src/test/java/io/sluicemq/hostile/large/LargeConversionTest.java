@@ -175,6 +175,7 @@ class LargeConversionTest {
     }
 
     @Test
+    @Tag("extended")
     void shouldDeliverAStreamOf20MegabytesOfShortStringsAfterARestart() throws Exception {
         int count = 5_000_000;
         ByteBuffer body = ByteBuffer.allocate(4 * count);
@@ -200,6 +201,7 @@ class LargeConversionTest {
     }
 
     @Test
+    @Tag("extended")
     void shouldDeliverAnAmqp10TextOf60MegabytesToCore() throws Exception {
         checkText(JmsLibrary.AMQP10, false, JmsLibrary.CORE, "0123456789".repeat(6_000_000));
     }

@@ -450,6 +450,7 @@ class ConsoleTest {
 
     /** Pages have 50 rows however many queues there are, and the map says how many it leaves out. */
     @Test
+    @Tag("extended")
     void shouldStayUsableWithTenThousandQueues() throws Exception {
         ConnectionFactory factory = new ConnectionFactory();
         factory.setUri(broker.amqpUri());
@@ -802,8 +803,19 @@ class ConsoleTest {
     }
 
     @Test
+    void shouldPassAnAccessibilityCheckOfTheMainPages() throws Exception {
+        assertAccessible(List.of("flow", "queues/%2F/orders"));
+    }
+
+    @Test
+    @Tag("extended")
     void shouldPassAnAccessibilityCheckInLightAndDark() throws Exception {
-        for (String page : pages()) {
+        assertAccessible(pages());
+    }
+
+    /** Checks the pages in light and dark, then a dialog and the login. */
+    private void assertAccessible(List<String> pages) throws Exception {
+        for (String page : pages) {
             go(page);
             assertThat(violations(ALL)).as(page).isEmpty();
             screenshot(page, "light");

@@ -14,7 +14,7 @@ import org.junit.jupiter.api.io.TempDir;
 import org.openqa.selenium.JavascriptException;
 
 /** Resolves the {@link StagedIncidents} in a browser, following only what the pages say. */
-@Tag("full")
+@Tag("extended")
 class IncidentsConsoleTest {
 
     private ConsoleDriver browser;
