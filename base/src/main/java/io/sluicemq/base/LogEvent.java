@@ -347,6 +347,16 @@ public enum LogEvent {
     RELAYED_CLIENTS_CLOSED(5541, Level.WARN,
             "A node is silent or isolated, so the leader closed the client connections that it had forwarded.",
             "Check that node and its network. Its clients must reconnect to another node."),
+    STANDBY_COPYING(5601, Level.INFO, "A standby has connected to its source and completed a copy.", "None."),
+    STANDBY_BEHIND(5602, Level.WARN,
+            "A standby cannot copy from any source. Shows the reason for each. Its copy is unchanged.",
+            "Check the network, the certificates and `standby.sources`."),
+    STANDBY_PROMOTED(5603, Level.INFO, "A standby was promoted. Shows its recovery point.",
+            "Start it with `sluicemq serve` from now on."),
+    SITE_FENCED(5604, Level.WARN, "This site is fenced for a switch to its standby.",
+            "Promote the standby, or run `sluicemq fence --lift`."),
+    FORMER_SITE_KEPT(5605, Level.WARN, "A site became the standby after an unplanned switch, and kept its own data.",
+            "Run `sluicemq export-unreplicated` on the directory, and then delete it."),
 
     // ---- 6: management
 

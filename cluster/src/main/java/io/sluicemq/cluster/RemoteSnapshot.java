@@ -1,5 +1,6 @@
 package io.sluicemq.cluster;
 
+import io.sluicemq.cluster.net.SnapshotRead;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import io.sluicemq.cluster.net.NodeConnection;
@@ -9,7 +10,7 @@ import io.sluicemq.cluster.net.NodePayload;
 import io.sluicemq.cluster.net.NodeRequest;
 import io.sluicemq.cluster.raft.RaftMember;
 import io.sluicemq.cluster.storage.StoredMembership;
-import io.sluicemq.store.replica.SnapshotSource;
+import io.sluicemq.store.SnapshotSource;
 import java.io.DataInputStream;
 import java.io.IOException;
 import java.io.InterruptedIOException;
@@ -22,8 +23,6 @@ import org.jspecify.annotations.Nullable;
 
 /** Reads another member's snapshot at a limited rate. That member pins the files until the connection closes. */
 final class RemoteSnapshot implements SnapshotSource {
-    private static final int MAX_READ_BYTES = 1 << 20;
-
     private final NodeConnection connection;
     private final LongSupplier bytesPerSecond;
     private final StoredMembership membership;
@@ -57,11 +56,7 @@ final class RemoteSnapshot implements SnapshotSource {
             // At a low rate, small reads keep the connection from becoming idle.
             int count = rate == 0 ? result.remaining() : Math.clamp(rate / 10, 1, result.remaining());
             throttle(rate == 0 ? 0 : TimeUnit.SECONDS.toNanos(count) / rate);
-            result.put(connection.call(NodeRequest.READ_SNAPSHOT, NodePayload.encode(out -> {
-                out.writeLong(fileId);
-                out.writeLong(offset + result.position());
-                out.writeInt(count);
-            })));
+            result.put(new SnapshotRead(fileId, offset + result.position(), count).call(connection));
         }
         return result.array();
     }
@@ -96,10 +91,7 @@ final class RemoteSnapshot implements SnapshotSource {
         public byte[] handle(NodeRequest type, byte[] payload) throws IOException {
             return switch (type) {
                 case OPEN_SNAPSHOT -> open(new String(payload, UTF_8));
-                case READ_SNAPSHOT -> {
-                    DataInputStream in = NodePayload.decode(payload);
-                    yield read(in.readLong(), in.readLong(), in.readInt());
-                }
+                case READ_SNAPSHOT -> SnapshotRead.decode(payload).from(snapshot);
                 default -> next.handle(type, payload);
             };
         }
@@ -124,13 +116,6 @@ final class RemoteSnapshot implements SnapshotSource {
                 out.write(members);
                 out.write(encodedMarker);
             });
-        }
-
-        private byte[] read(long fileId, long offset, int length) throws IOException {
-            if (snapshot == null || length < 0 || length > MAX_READ_BYTES) {
-                throw new ProtocolException("invalid snapshot read");
-            }
-            return snapshot.read(fileId, offset, length);
         }
 
         @Override

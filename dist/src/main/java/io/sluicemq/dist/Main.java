@@ -1,5 +1,6 @@
 package io.sluicemq.dist;
 
+import io.sluicemq.cli.admin.FenceCommand;
 import io.sluicemq.cli.HelpRenderer;
 import io.sluicemq.cli.HelpRenderer.Section;
 import io.sluicemq.cli.UsageErrorHandler;
@@ -78,6 +79,7 @@ public final class Main implements Runnable, LocalBrokerLocator {
             Section.of("Control access", "user", "group", "auth"),
             Section.of("Connect brokers", "cluster", "shard", "link"),
             Section.of("Back up and repair", "backup", "journal"),
+            Section.of("Switch sites", "standby", "fence", "promote", "export-unreplicated"),
             Section.of("Tools", "context", "bench", "aot-cache", "completion", "help", "version"));
 
     private static final List<String> COMMANDS =
@@ -96,7 +98,7 @@ public final class Main implements Runnable, LocalBrokerLocator {
             err.println(error);
             System.exit(StandaloneServer.EXIT_USAGE);
         });
-        boolean runsBroker = arguments.length > 0 && (arguments[0].equals("serve") || arguments[0].equals("demo"));
+        boolean runsBroker = arguments.length > 0 && Set.of("serve", "demo", "standby").contains(arguments[0]);
         System.exit(runsBroker ? runBroker(arguments) : run(out, err, arguments));
     }
 
@@ -181,6 +183,10 @@ public final class Main implements Runnable, LocalBrokerLocator {
             case "config" -> new ConfigCommand();
             case "import" -> ToolLoader.load("io.sluicemq.importer.ImportCommand");
             case "backup" -> new BackupCommand();
+            case "standby" -> new StandbyCommand();
+            case "fence" -> new FenceCommand();
+            case "promote" -> new PromoteCommand();
+            case "export-unreplicated" -> new ExportUnreplicatedCommand();
             case "journal" -> new JournalCommand();
             case "aot-cache" -> new AotCacheCommand();
             case "completion" -> new ShellCompletionCommand();

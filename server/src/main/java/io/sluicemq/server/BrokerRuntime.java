@@ -66,6 +66,7 @@ final class BrokerRuntime {
     private final ResourceRegistry resources = new ResourceRegistry();
     private final SocketBudget sockets;
     private final ManagementEndpoints management;
+    private final SourceSite site;
     private @Nullable DataDirectory data;
 
     private @Nullable UserRegistry users;
@@ -85,6 +86,7 @@ final class BrokerRuntime {
         this.started = started;
         NetworkPlan network = NetworkPlan.ofProcess(started);
         this.sockets = new SocketBudget(network.sockets(), resources);
+        this.site = new SourceSite(this, started.standby());
         this.management = new ManagementEndpoints(this, started, network.httpConnections());
     }
 
@@ -107,12 +109,17 @@ final class BrokerRuntime {
         try {
             SettingsDocuments.checkShardFiles(config.data(), started.shards() != null);
             data = config.data() == null ? DataDirectory.createTemporary() : DataDirectory.open(config.data());
+            if (DataDirectory.isStandby(data.path())) {
+                throw new StartupException("data directory " + data.path() + " belongs to a standby; run"
+                        + " 'sluicemq standby', or 'sluicemq promote' first", null);
+            }
             openSettings(config);
             if (started.cluster() == null) {
                 openSingleBroker(effectiveConfig());
             } else {
                 openClusterNode(started.cluster());
             }
+            site.listen();
         } catch (DataDirectoryException e) {
             throw new StartupException(e.getMessage() + (e.isInUse() ? " (choose another with --data)" : ""), e);
         }
@@ -163,6 +170,9 @@ final class BrokerRuntime {
         next.setParameterLinks(settings().parameterLinks());
         serving = next;
         settings().documents().setEpoch(epoch);
+        if (!site.attach(next, epoch)) {
+            return;
+        }
         if (!data().isTemporary()) {
             ActivitySaver saver = new ActivitySaver(this, next);
             saver.start();
@@ -179,6 +189,7 @@ final class BrokerRuntime {
     /** Called after an epoch has ended and before its event loops stop, even if its engine was never attached. */
     void detach() {
         saveActivity();
+        site.detach();
         settings().documents().setEpoch(null);
         serving = null;
     }
@@ -210,7 +221,11 @@ final class BrokerRuntime {
         startEngine(engine, config, this::fail);
         attach(engine, null);
         bindListeners(engine.loops());
-        listeners.values().forEach(each -> each.route(each.newService(engine.loops(), engine.protocols(), false)));
+        if (site.isFenced()) {
+            listeners.values().forEach(TcpListener::stopAccepting);
+        } else {
+            listeners.values().forEach(each -> each.route(each.newService(engine.loops(), engine.protocols(), false)));
+        }
         openManagement(engine.operations(), engine.loops());
     }
 
@@ -255,6 +270,10 @@ final class BrokerRuntime {
             String hint = Objects.requireNonNull(e.getMessage()).endsWith("in use") ? " (change " + key + ")" : "";
             throw new StartupException(e.getMessage() + hint, e);
         }
+    }
+
+    SourceSite site() {
+        return site;
     }
 
     SocketBudget sockets() {
@@ -444,6 +463,7 @@ final class BrokerRuntime {
 
     private void release(boolean checkpoint) {
         management.closeAdminSocket();
+        site.close();
         if (node != null) {
             node.stop();
         } else if (serving != null) {

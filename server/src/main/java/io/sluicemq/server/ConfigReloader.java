@@ -86,6 +86,7 @@ final class ConfigReloader {
         reloadTls(next, applied, needRestart);
         runtime.configureIdentityProviders(next);
         runtime.node().ifPresent(node -> node.reload(next.cluster(), applied, needRestart));
+        runtime.site().reload(next.standby(), applied, needRestart);
         tlsExpiries = next.tlsExpiries();
         // After the node's own settings, which may be what it needs to reach a leader.
         try {

@@ -100,7 +100,9 @@ final class EpochRunner {
         epoch.ended().thenAccept(this::failOperations);
         if (recovering.compareAndSet(true, false)) {
             runtime.attach(engine, epoch);
-            router.serve(engine);
+            if (!runtime.site().isFenced()) {
+                router.serve(engine);
+            }
             HeapTrimmer.setLeading(true);
             LogEvent.LEADER_SERVING.log(LOG, "Serving clients as the leader; promotion took {} ms",
                     TimeUnit.NANOSECONDS.toMillis(System.nanoTime() - startNanos));

@@ -1,5 +1,6 @@
 package io.sluicemq.server;
 
+import io.sluicemq.api.admin.StandbyView;
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.Callback;
 import io.sluicemq.api.admin.AdminCaller;
@@ -128,6 +129,21 @@ final class LocalServerAdmin implements ServerAdmin {
     }
 
     @Override
+    public Optional<StandbyView> standby() {
+        return broker.site().view();
+    }
+
+    @Override
+    public void setFenced(AdminCaller actor, boolean fenced) {
+        if (fenced) {
+            broker.site().fence();
+        } else {
+            broker.site().liftFence();
+        }
+        AuditLogger.logChange(LogEvent.ADMIN_ACTION, actor.toString(), fenced ? "fenced the site" : "lifted the fence");
+    }
+
+    @Override
     public CompletableFuture<BlockingEpisodes> clusterBlockingEpisodes() {
         return broker.clusterBlockingEpisodes();
     }
@@ -136,6 +152,9 @@ final class LocalServerAdmin implements ServerAdmin {
     public List<NotReadyReason> notReadyReasons() {
         if (broker.isStopped()) {
             return List.of(NotReadyReason.STOPPING);
+        }
+        if (broker.site().isFenced()) {
+            return List.of(NotReadyReason.FENCED);
         }
         return Stream.concat(metrics.notReadyReasons().stream(),
                 broker.shardNotReadyReasons().stream()).toList();

@@ -111,7 +111,7 @@ final class ManagementEndpoints {
         Objects.requireNonNull(http).tls(toHttpTls(tls));
     }
 
-    private static HttpOptions.Tls toHttpTls(TlsServerContext tls) {
+    static HttpOptions.Tls toHttpTls(TlsServerContext tls) {
         return new HttpOptions.Tls(tls.context(), tls.versions());
     }
 

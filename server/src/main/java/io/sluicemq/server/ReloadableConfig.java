@@ -1,5 +1,6 @@
 package io.sluicemq.server;
 
+import io.sluicemq.server.config.StandbyConfig;
 import io.sluicemq.api.link.LinkConfig;
 import io.sluicemq.api.link.LinkTlsConfig;
 import io.sluicemq.base.ImmutableCopy;
@@ -71,12 +72,14 @@ record ReloadableConfig(@Nullable Path file, ConfigLocation location, List<Confi
      * @param links the bridges and federations, with the contents of their password and TLS files
      * @param cluster null for a single broker
      * @param shards null unless the broker is a shard
+     * @param standby null without a standby
      */
     record LoadedConfig(
             ReloadableConfig source, ConfigValues settings, ServerConfig config, Map<String, TlsServerContext> tls,
             @Nullable UsersFileContents stored,
             UserAccountsSnapshot users, List<LinkConfig> links, @Nullable ClusterConfig cluster,
-            List<IdentityProvider.Settings> identityProviders, @Nullable ShardsConfig shards) {
+            List<IdentityProvider.Settings> identityProviders, @Nullable ShardsConfig shards,
+            @Nullable StandbyConfig standby) {
 
         /** Null for plain HTTP. */
         @Nullable
@@ -96,6 +99,9 @@ record ReloadableConfig(@Nullable Path file, ConfigLocation location, List<Confi
             }
             if (shards != null) {
                 add.accept("shards", shards.tls());
+            }
+            if (standby != null && standby.tls() != null) {
+                add.accept("standby", standby.tls().files());
             }
             identityProviders.forEach(provider -> TlsFiles.expiry(List.of(), provider.trusted())
                     .ifPresent(expiry -> all.put(provider.name(), expiry)));
@@ -133,7 +139,7 @@ record ReloadableConfig(@Nullable Path file, ConfigLocation location, List<Confi
         UsersFileContents stored = stored(config);
         return new LoadedConfig(this, settings, config, tls(settings, config), stored, users(settings, config, stored),
                 LinkConfigReader.read(settings), cluster, IdentityProviderConfig.read(settings),
-                ShardsConfig.read(settings));
+                ShardsConfig.read(settings), StandbyConfig.read(settings, cluster));
     }
 
     /** Returns null if the users file is optional and absent. */

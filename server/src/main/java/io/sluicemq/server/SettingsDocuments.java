@@ -154,7 +154,8 @@ final class SettingsDocuments {
         try {
             if (runtime.node().isPresent()) {
                 Optional.ofNullable(epoch).orElseThrow(runtime.node().get()::unavailable).putDocument(name, content);
-                if (!name.equals(ActivitySaver.DOCUMENT) && !name.equals(READINESS)) {
+                if (!name.equals(ActivitySaver.DOCUMENT) && !name.equals(READINESS)
+                        && !name.equals(DataDirectory.SITE_FILE)) {
                     mirror(name, content);
                 }
             } else if (data != null) {

@@ -1,5 +1,6 @@
 package io.sluicemq.server;
 
+import io.sluicemq.server.data.DataDirectory;
 import io.sluicemq.api.admin.LinkParameter;
 import io.sluicemq.api.admin.PolicyDefinition;
 import io.sluicemq.api.admin.ProvisioningAdmin.SettingDefinitions;
@@ -141,7 +142,7 @@ final class SharedSettings {
     // ---- cluster
 
     /** The replicated documents of a new cluster. */
-    Map<String, byte[]> initialDocuments() {
+    Map<String, byte[]> initialDocuments() throws IOException {
         StoredSettings stored = stored().copy();
         stored.rebase(localConfiguration());
         Map<String, byte[]> initial = new HashMap<>();
@@ -151,6 +152,9 @@ final class SharedSettings {
         if (started.shards() != null && documents.readShard(started.shards().list()) instanceof LocalShard shard
                 && shard.joined()) {
             initial.put(LocalShard.FILE, SettingsDocuments.encode(LocalShard.FILE, shard.text()));
+        }
+        if (documents.read(DataDirectory.SITE_FILE) instanceof byte[] site) {
+            initial.put(DataDirectory.SITE_FILE, site);
         }
         return initial;
     }

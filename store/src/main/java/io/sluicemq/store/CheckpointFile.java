@@ -47,6 +47,10 @@ record CheckpointFile(String name, long position, long replayFrom, UUID journalI
         return PREFIX + String.format("%016x", position);
     }
 
+    static long positionOf(String fileName) {
+        return Long.parseLong(fileName.substring(PREFIX.length()), 16);
+    }
+
     static boolean isName(String fileName) {
         return fileName.matches(PREFIX + "[0-7][0-9a-f]{15}");
     }

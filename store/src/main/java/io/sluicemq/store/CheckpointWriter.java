@@ -34,6 +34,7 @@ final class CheckpointWriter implements JournalWorkerScheduler.Step {
     private final List<String> corrupt;
     private final List<RetainedCheckpoint> retained = new ArrayList<>();
     private volatile long replayStart;
+    private volatile @Nullable String latest;
     private volatile boolean closing;
     private volatile @Nullable Checkpoint current;
 
@@ -66,7 +67,14 @@ final class CheckpointWriter implements JournalWorkerScheduler.Step {
         return replayStart;
     }
 
+    /** The name of the latest checkpoint, or null. It changes before {@link #replayStart}. */
+    @Nullable
+    String latest() {
+        return latest;
+    }
+
     private void updateReplayStart() {
+        latest = retained.isEmpty() ? null : retained.getLast().name();
         replayStart = retained.size() < MAX_RETAINED ? 0 : retained.get(retained.size() - MAX_RETAINED).replayFrom();
     }
 

@@ -405,6 +405,15 @@ public final class Journal {
         return pin;
     }
 
+    /**
+     * Opens a snapshot of the synced records. Blocks.
+     *
+     * @param copiedEnd the position up to which the recipient has the segments
+     */
+    public JournalSnapshot openSnapshot(long copiedEnd) throws IOException {
+        return new JournalSnapshot(this, disk, segments, checkpointer, copiedEnd);
+    }
+
     /** Returns an upper bound of the bytes that the journal can still take. Blocks. */
     public long freeBytes() throws IOException {
         long retained = segmentUsage().stream().mapToLong(SegmentUsage::retainedBytes).sum();

@@ -170,18 +170,23 @@ public final class JournalBackup implements Closeable {
                 long size = file.sizeBytes();
                 long used = start < 0 ? size : Math.min(size, end - start);
                 file.copyTo(copy, used);
-                copy.allocateZeros(used, size - used);
-                if (size - used >= JournalRecordFormat.recordBytes(0) + JournalRecordFormat.SEAL_BYTES) {
-                    // Without the marker, later corruption of the last records would look like a torn tail.
-                    copy.write(JournalRecordFormat.encodeSynced(
-                            JournalRecordFormat.MARK, ByteBuffer.allocate(0), end, journalId), used);
-                }
-                copy.sync();
+                endAt(copy, used, size, end, journalId);
                 done += size;
             }
             progress.onProgress(done, total);
         }
         target.syncDirectory();
+    }
+
+    /** Zeroes a copied file after its used bytes, which end at the journal position {@code end}, and syncs it. */
+    static void endAt(DiskFile copy, long used, long size, long end, long journalId) throws IOException {
+        copy.allocateZeros(used, size - used);
+        if (size - used >= JournalRecordFormat.recordBytes(0) + JournalRecordFormat.SEAL_BYTES) {
+            // Without the marker, later corruption of the last records would look like a torn tail.
+            copy.write(JournalRecordFormat.encodeSynced(
+                    JournalRecordFormat.MARK, ByteBuffer.allocate(0), end, journalId), used);
+        }
+        copy.sync();
     }
 
     @Override

@@ -16,6 +16,7 @@ public enum NotReadyReason {
     CATALOG_UNCONFIRMED("this shard has not confirmed its placements with the other shards since it started"),
     VIRTUAL_HOSTS_MISSING("this shard lacks the data of virtual hosts that the catalog places on it"),
     DRAINING("this shard is draining"),
+    FENCED("this site is fenced for a switch to its standby"),
     LOOPS_STUCK("an event loop did not respond in time");
 
     private final String description;

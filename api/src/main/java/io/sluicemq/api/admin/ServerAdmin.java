@@ -66,6 +66,16 @@ public interface ServerAdmin {
     /** Present whenever {@link #shards} is. */
     Optional<ShardAdmin> shardAdmin();
 
+    /** Empty without a standby, and on a cluster node that does not lead. */
+    Optional<StandbyView> standby();
+
+    /**
+     * Durably stops serving clients and links, so that the standby's next copy is final, or cancels that.
+     *
+     * @throws IllegalStateException if no standby is configured, or the change cannot be stored
+     */
+    void setFenced(AdminCaller caller, boolean fenced);
+
     /** Returns when this node knew no leader or waited for replication. A single broker has no such episodes. */
     CompletableFuture<BlockingEpisodes> clusterBlockingEpisodes();
 

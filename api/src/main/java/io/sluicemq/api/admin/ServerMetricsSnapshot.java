@@ -32,7 +32,8 @@ public record ServerMetricsSnapshot(
         List<PolicyMetrics> policies,
         List<IdentityProviderStatus> identityProviders,
         List<ResourceUsage> resources,
-        Map<String, Instant> tlsExpiries) {
+        Map<String, Instant> tlsExpiries,
+        Optional<StandbyView> standby) {
 
     /** The number of one virtual host's stored policies, and the length of their text. */
     public record PolicyMetrics(int count, int characters) {}

@@ -136,7 +136,8 @@ public final class MessageScan implements QueueJournal.MessageReadCallback {
             if (now == null && locator.load(candidate, loaded -> onIndexLoaded(loaded, stillPaid))) {
                 return false;
             }
-            if (now != null && selection.states().contains(now.state())) {
+            if (now != null && selection.states().contains(now.state())
+                    && (selection.fromPosition() == 0 || now.position() >= selection.fromPosition())) {
                 Message message = now.message() != null ? now.message() : candidate.read;
                 if (message == null) {
                     read();

@@ -52,6 +52,8 @@ public final class NodeConnection implements AutoCloseable {
 
     private final Socket socket;
     private final int timeoutTicks;
+    private int maxFrameBytes = MAX_FRAME_BYTES;
+    private int idleTicks = IDLE_TICKS;
     /** Counts ticks instead of time, so that a pause of this process does not expire its connections. */
     private final AtomicInteger remainingTicks;
 
@@ -63,6 +65,12 @@ public final class NodeConnection implements AutoCloseable {
         this.socket = socket;
         this.timeoutTicks = (int) (timeout.toMillis() / TICK_MILLIS);
         this.remainingTicks = new AtomicInteger(timeoutTicks);
+    }
+
+    /** Limits the requests of an untrusted caller, and the pause between them. Call before {@link #accept}. */
+    void restrict(int maxRequestBytes, Duration maxIdle) {
+        maxFrameBytes = maxRequestBytes;
+        idleTicks = (int) (maxIdle.toMillis() / TICK_MILLIS);
     }
 
     /** Observes the keep-alive frames of a request. An exception abandons the request. */
@@ -154,7 +162,7 @@ public final class NodeConnection implements AutoCloseable {
 
     /** Handles requests until the connection ends. */
     void serve(NodeHandler handler) throws IOException {
-        for (int type; (type = in.read()) >= 0; remainingTicks.set(IDLE_TICKS)) {
+        for (int type; (type = in.read()) >= 0; remainingTicks.set(idleTicks)) {
             byte[] request = readPayload();
             if (type >= TYPES.length) {
                 writeFrame(FAILURE, ("unsupported request type " + type).getBytes(UTF_8));
@@ -171,7 +179,7 @@ public final class NodeConnection implements AutoCloseable {
         byte[] response;
         try {
             response = handler.handle(type, request);
-            checkLength(response.length);
+            checkLength(response.length, MAX_FRAME_BYTES);
         } catch (IOException e) {
             LOG.debug("Request {} failed", type, e);
             outcome = FAILURE;
@@ -187,7 +195,7 @@ public final class NodeConnection implements AutoCloseable {
     }
 
     private void writeFrame(int type, byte[] payload) throws IOException {
-        checkLength(payload.length);
+        checkLength(payload.length, MAX_FRAME_BYTES);
         remainingTicks.set(timeoutTicks + payload.length / BYTES_PER_TICK);
         out.writeByte(type);
         out.writeInt(payload.length);
@@ -197,7 +205,7 @@ public final class NodeConnection implements AutoCloseable {
 
     private byte[] readPayload() throws IOException {
         int length = in.readInt();
-        checkLength(length);
+        checkLength(length, maxFrameBytes);
         remainingTicks.set(timeoutTicks + length / BYTES_PER_TICK);
         byte[] payload = new byte[Math.min(length, MAX_PREALLOCATED_BYTES)];
         in.readFully(payload);
@@ -209,9 +217,9 @@ public final class NodeConnection implements AutoCloseable {
         return payload;
     }
 
-    private static void checkLength(int length) throws ProtocolException {
-        if (length < 0 || length > MAX_FRAME_BYTES) {
-            throw new ProtocolException("frame length " + length + " is not between 0 and " + MAX_FRAME_BYTES);
+    private static void checkLength(int length, int max) throws ProtocolException {
+        if (length < 0 || length > max) {
+            throw new ProtocolException("frame length " + length + " is not between 0 and " + max);
         }
     }
 

@@ -59,6 +59,13 @@ public final class NodeNetwork implements AutoCloseable {
     /** The addresses of the nodes, and this node's certificate and trusted authority, which are null without TLS. */
     public record Settings(Map<String, Route> routes, @Nullable KeyManager keys, @Nullable TrustManager trust) {}
 
+    /**
+     * The limits of a port whose callers are not members.
+     *
+     * @param acceptPause follows each accepted connection, and so bounds the time spent on handshakes
+     */
+    public record PortLimits(int connections, int requestBytes, Duration idle, Duration acceptPause) {}
+
     /** Creates a network whose requests fail if the peer is silent for the timeout. */
     public NodeNetwork(String node, Duration timeout) {
         this.node = node;
@@ -111,6 +118,12 @@ public final class NodeNetwork implements AutoCloseable {
 
     /** Binds a port and returns its number. Each connection gets a thread and a handler. */
     public int listen(String host, int port, Supplier<NodeHandler> handlers) throws IOException {
+        return listen(host, port, handlers, null);
+    }
+
+    /** @param limits null if the callers are members */
+    public int listen(String host, int port, Supplier<NodeHandler> handlers, @Nullable PortLimits limits)
+            throws IOException {
         var listener = new ServerSocket();
         listeners.add(listener);
         try {
@@ -118,23 +131,29 @@ public final class NodeNetwork implements AutoCloseable {
         } catch (IOException e) {
             throw cannotListen(new InetSocketAddress(host, port), e);
         }
-        acceptors.add(Thread.ofPlatform().daemon().name("cluster-acceptor").start(() -> accept(listener, handlers)));
+        acceptors.add(Thread.ofPlatform().daemon().name("cluster-acceptor").start(() -> accept(listener, handlers, limits)));
         return listener.getLocalPort();
     }
 
-    private void accept(ServerSocket listener, Supplier<NodeHandler> handlers) {
+    private void accept(ServerSocket listener, Supplier<NodeHandler> handlers, @Nullable PortLimits limits) {
         var pending = new PendingHandshakes<>(NodeConnection::close);
-        var permits = new Semaphore(MAX_CONNECTIONS_PER_PORT);
+        var permits = new Semaphore(limits == null ? MAX_CONNECTIONS_PER_PORT : limits.connections());
         try {
             while (!listener.isClosed()) {
                 try {
                     Socket socket = listener.accept();
                     NodeConnection connection = register(socket, "");
+                    if (limits != null) {
+                        connection.restrict(limits.requestBytes(), limits.idle());
+                    }
                     pending.add(connection, socket.getInetAddress());
                     Thread.ofPlatform()
                             .daemon()
                             .name("cluster-peer")
                             .start(() -> serve(connection, handlers, pending, permits));
+                    if (limits != null) {
+                        Thread.sleep(limits.acceptPause());
+                    }
                 } catch (IOException e) {
                     if (!listener.isClosed()) {
                         warn("cannot accept a connection: " + e, null);
@@ -160,7 +179,7 @@ public final class NodeNetwork implements AutoCloseable {
                 pending.remove(connection);
             }
             if (!permits.tryAcquire()) {
-                warn("refusing a connection beyond the limit of " + MAX_CONNECTIONS_PER_PORT, null);
+                warn("refusing a connection beyond the limit of the port", null);
                 return;
             }
             try (NodeHandler handler = handlers.get()) {

@@ -1,5 +1,6 @@
 package io.sluicemq.management.http;
 
+import io.sluicemq.api.admin.StandbyView;
 import io.sluicemq.api.admin.AdminLogin;
 import io.sluicemq.api.admin.BrokerAdmin;
 import io.sluicemq.api.admin.ClusterUnavailableException;
@@ -75,6 +76,10 @@ public final class HttpApi {
 
     /** A {@code Content-Length} below 1,000 bytes. */
     private static final Pattern SMALL_BODY = Pattern.compile("\\d{1,3}");
+
+    /** The routes besides GET that change nothing that a standby copies. */
+    private static final Pattern OPEN_WHILE_FENCED =
+            Pattern.compile("/api/(fence|cluster/.*|trace/.*|queues/.*/(browse|export))");
 
     private static final AdminLogin LOCAL_USER =
             new AdminLogin(UserPrincipal.named("local user", UserAccess.ALL), Optional.of(AdminRole.ADMINISTRATOR));
@@ -288,6 +293,10 @@ public final class HttpApi {
             }
         }
         CsrfGuard.check(request);
+        if (!route.method().equals("GET") && !OPEN_WHILE_FENCED.matcher(route.path()).matches()
+                && server.standby().filter(StandbyView::fenced).isPresent()) {
+            throw ApiException.conflict("this site is fenced for a switch to its standby, and accepts no changes");
+        }
         if (route.method().equals("PUT")) { // other methods refer to existing names, and a connection's can be longer
             match.path().forEach(ApiRequest::checkLength);
         }

@@ -1,5 +1,6 @@
 package io.sluicemq.management.metrics;
 
+import io.sluicemq.api.admin.StandbyView;
 import static io.sluicemq.management.metrics.MetricDefinition.counter;
 import static io.sluicemq.management.metrics.MetricDefinition.gauge;
 import static io.sluicemq.management.metrics.MetricDefinition.histogram;
@@ -45,6 +46,12 @@ final class ClusterMetrics {
             gauge("sluicemq_cluster_member_usable_bytes",
                     "Disk space that the journal may use on the member; absent if unknown.",
                     members(ClusterStatus.Member::usableBytes)).by("member"));
+
+    /** Exported by a single broker too, and only by the node that leads. */
+    static final List<MetricDefinition> STANDBY = List.of(gauge(StandbyView.METRIC,
+            "Age of the standby's copy; infinite until it has reported one, and absent without a standby.",
+            (data, points) -> data.server().standby().ifPresent(view -> points.add(view.recoveryPointAgeMillis()
+                    .stream().mapToDouble(age -> age / 1e3).findAny().orElse(Double.POSITIVE_INFINITY)))));
 
     /** The other metrics that a node without an engine exports. */
     private static final Set<String> PROCESS =

@@ -108,7 +108,8 @@ public final class ServerConfigKeys {
             LinkConfigKeys.BRIDGES,
             LinkConfigKeys.FEDERATIONS,
             ClusterConfigKeys.CLUSTER,
-            ShardsConfig.SHARDS);
+            ShardsConfig.SHARDS,
+            StandbyConfig.STANDBY);
 
     /** The entries that a reload applies; all others require a restart. */
     public static final List<ConfigEntry> RELOADABLE =

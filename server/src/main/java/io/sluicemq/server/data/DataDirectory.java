@@ -35,6 +35,9 @@ import org.slf4j.LoggerFactory;
  * log/              the journal
  * sluicemq.journal  empty; shows that a journal was created, so that a lost one is not mistaken for a new one
  * cluster/          a cluster member's identity and Raft log
+ * sluicemq.site     the runs of a broker that has a standby, and its fence
+ * standby/          a standby's copy of another site
+ * former-site-N/    the data that the directory had before it became a standby's
  * quarantine/       segments in which the broker found corruption
  * repair-N/         the report and the original files of a journal repair
  * admin.sock        the admin socket, while a broker runs
@@ -50,6 +53,8 @@ import org.slf4j.LoggerFactory;
 public final class DataDirectory implements AutoCloseable {
 
     public static final String JOURNAL_DIRECTORY = "log";
+    public static final String STANDBY_DIRECTORY = "standby";
+    public static final String SITE_FILE = "sluicemq.site";
 
     private static final Logger LOG = LoggerFactory.getLogger(DataDirectory.class);
 
@@ -190,6 +195,11 @@ public final class DataDirectory implements AutoCloseable {
     /** Whether the directory has a format file, of any version. */
     public static boolean isDataDirectory(Path path) {
         return Files.exists(path.resolve(FORMAT_FILE));
+    }
+
+    /** Whether the directory holds a standby's copy that has not been promoted. */
+    public static boolean isStandby(Path path) {
+        return Files.exists(path.resolve(STANDBY_DIRECTORY).resolve(JOURNAL_DIRECTORY));
     }
 
     private static void create(Path path) throws IOException, DataDirectoryException {
@@ -346,7 +356,7 @@ public final class DataDirectory implements AutoCloseable {
     }
 
     /** Writes the format file atomically and durably. */
-    static void writeFormat(Path path) throws IOException {
+    public static void writeFormat(Path path) throws IOException {
         String text = FORMAT_TEXT + FORMAT + "\n";
         DurableFiles.replace(path.resolve(FORMAT_FILE), text.getBytes(StandardCharsets.US_ASCII));
     }

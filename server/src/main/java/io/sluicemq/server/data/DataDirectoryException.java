@@ -10,7 +10,7 @@ public final class DataDirectoryException extends Exception {
 
     private final boolean inUse;
 
-    DataDirectoryException(String message) {
+    public DataDirectoryException(String message) {
         this(message, false);
     }
 

@@ -1,5 +1,6 @@
 package io.sluicemq.server.data;
 
+import java.nio.charset.StandardCharsets;
 import io.sluicemq.base.FileErrorFormatter;
 import io.sluicemq.broker.engine.Features;
 import io.sluicemq.broker.recovery.RepairPlan;
@@ -135,6 +136,12 @@ public final class DataDirectoryRepair {
             Files.setPosixFilePermissions(originals, Files.getPosixFilePermissions(journal)); // holds messages too
         }
         DurableFiles.sync(Files.write(originals.resolve("report.txt"), report));
+        // A standby may have the records that the repair replaces, and must not mix the two versions.
+        Path site = data.resolve(DataDirectory.SITE_FILE);
+        if (Files.exists(site)) {
+            List<String> withoutRuns = Files.readAllLines(site).stream().limit(2).toList();
+            DurableFiles.replace(site, (String.join("\n", withoutRuns) + "\n").getBytes(StandardCharsets.UTF_8));
+        }
         salvage.rewrite(plan.chunks(), originals);
         boolean intact = verify(journal, out);
         out.println((intact ? "Repaired." : "The repair failed.") + " This report and the original files are in "

@@ -1,5 +1,6 @@
 package io.sluicemq.store.replica;
 
+import io.sluicemq.store.SnapshotSource;
 import io.sluicemq.store.disk.DiskFile;
 import java.io.EOFException;
 import java.io.IOException;
@@ -17,7 +18,6 @@ import java.util.Set;
  * newer snapshot. The directory's monitor guards the state.
  */
 final class LocalSnapshot implements SnapshotSource {
-    static final int MAX_READ_BYTES = 1 << 20;
     static final int MAX_OPEN_FILES = 16;
 
     private final ReplicaDirectory directory;

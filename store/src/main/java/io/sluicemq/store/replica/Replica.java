@@ -1,5 +1,7 @@
 package io.sluicemq.store.replica;
 
+import java.util.Arrays;
+import io.sluicemq.store.SnapshotSource;
 import io.sluicemq.base.Histogram;
 import io.sluicemq.base.HistogramData;
 import io.sluicemq.base.ImmutableCopy;
@@ -169,8 +171,9 @@ public final class Replica implements AutoCloseable {
     private boolean change(ReplicaEntry entry) throws IOException {
         if (entry.kind() == ReplicaEntry.Kind.DOCUMENT) {
             Map<String, byte[]> next = new HashMap<>(documents);
-            next.put(entry.name(), entry.payloadBytes());
-            documents = ImmutableCopy.ofMap(next);
+            if (!Arrays.equals(next.put(entry.name(), entry.payloadBytes()), next.get(entry.name()))) {
+                documents = ImmutableCopy.ofMap(next);
+            }
             return true;
         }
         if (entry.kind() == ReplicaEntry.Kind.RENAME

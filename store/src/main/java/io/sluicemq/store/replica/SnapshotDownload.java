@@ -1,5 +1,6 @@
 package io.sluicemq.store.replica;
 
+import io.sluicemq.store.SnapshotSource;
 import io.sluicemq.store.disk.Disk;
 import io.sluicemq.store.disk.DiskFile;
 import java.io.IOException;
@@ -55,7 +56,7 @@ final class SnapshotDownload {
         try (DiskFile file = open(name, wanted.id(), local == null)) {
             at = Math.min(at, file.sizeBytes());
             while (at < wanted.written()) {
-                int length = (int) Math.min(LocalSnapshot.MAX_READ_BYTES, wanted.written() - at);
+                int length = (int) Math.min(SnapshotSource.MAX_READ_BYTES, wanted.written() - at);
                 byte[] bytes = source.read(wanted.id(), at, length);
                 synchronized (directory) {
                     requireActive();

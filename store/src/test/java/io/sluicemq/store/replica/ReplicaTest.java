@@ -3,6 +3,7 @@ package io.sluicemq.store.replica;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.sluicemq.store.SnapshotSource;
 import io.sluicemq.store.UnsupportedJournalFormatException;
 import io.sluicemq.store.sim.ManualWorkerScheduler;
 import io.sluicemq.store.sim.SimulatedDisk;

@@ -46,6 +46,12 @@ public record BrokerHttpRoutes(BrokerAdmin broker, BrokerSnapshotCache snapshots
                         this::putVirtualHost),
                 HttpRoute.delete("/api/vhosts/{vhost}", AdminRole.ADMINISTRATOR,
                         "Deletes a virtual host with its messages and permissions", this::deleteVirtualHost),
+                HttpRoute.post("/api/fence", AdminRole.ADMINISTRATOR,
+                        "Stops serving clients for a switch to the standby", "`fenced` (false to cancel the switch)",
+                        call -> {
+                            ApiException.run(() -> server.setFenced(call.actor(), call.flag("fenced", true)));
+                            return ApiResponse.of(ApiJson.object());
+                        }),
                 HttpRoute.get("/api/journal/compaction", AdminRole.ADMINISTRATOR,
                         "The progress of the latest requested compaction",
                         _ -> ApiResponse.of(RecordJson.write(server.journalCompaction()))),
@@ -92,6 +98,9 @@ public record BrokerHttpRoutes(BrokerAdmin broker, BrokerSnapshotCache snapshots
         overview.resourceAlarm().ifPresentOrElse(
                 alarm -> json.set("resource_alarm", RecordJson.write(alarm)), () -> json.putNull("resource_alarm"));
         json.put("blocked_links", QueueHealth.of(call, server).blockedLinks());
+        server.standby().ifPresent(standby -> json.putObject("standby").put("fenced", standby.fenced())
+                .put("missing", standby.recoveryPointAgeMillis().isEmpty())
+                .put("recovery_point_age_ms", standby.recoveryPointAgeMillis().orElse(0)));
         ObjectNode byKey = json.putObject("counters");
         new TreeMap<>(counters).forEach((counter, value) -> byKey.put(counter.key(), value));
         json.set("loops", ApiJson.tree(overview.loops()));

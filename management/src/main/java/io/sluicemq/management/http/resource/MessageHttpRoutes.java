@@ -83,7 +83,7 @@ public final class MessageHttpRoutes {
                 HttpRoute.get(QUEUE + "/messages/{id}/body", AdminRole.OPERATOR, "Downloads a message's body",
                         this::download),
                 HttpRoute.post(QUEUE + "/export", AdminRole.OPERATOR, "Exports messages as JSON Lines",
-                        SELECTION + ", `after` (a cursor)", this::export));
+                        SELECTION + ", `after` (a cursor), `from_position` (in the journal)", this::export));
     }
 
     static MessageSelection selection(ApiRequest call) {
@@ -336,7 +336,8 @@ public final class MessageHttpRoutes {
 
     private ApiResponse export(ApiRequest call) {
         String after = call.textOrNull("after");
-        MessageSelection selection = selection(call).first(MAX_MESSAGES);
+        MessageSelection selection = selection(call).first(MAX_MESSAGES)
+                .storedFrom(call.bodyNumber("from_position", 0, Long.MAX_VALUE, 0));
         Function<String, CompletableFuture<Page>> read = cursor -> browse(
                 call, new Browse(selection, cursor, 0, 0, ExportedMessageCodec.FIRST_LINE_BYTES, PAGE_DURATION,
                         EXPORT_PAGE_BYTES));

@@ -30,7 +30,8 @@ final class JsonMerger {
             "uptime");
 
     private static final Set<String> HIGHEST =
-            Set.of("bindings", "evicted_until", "last_at", "oldest_message_age_ms", "recorded_since");
+            Set.of("bindings", "evicted_until", "last_at", "oldest_message_age_ms", "recorded_since",
+                    "recovery_point_age_ms");
 
     /** The fields that identify an element of an array. */
     private static final List<String> IDENTITY = List.of("vhost", "name", "queue", "kind", "address", "source",

@@ -10,6 +10,7 @@ import {linksPanel} from './links.js';
 import {blockedPanel, incidentPanels} from './why.js';
 
 const LAG_MS = 50;
+const STANDBY_AGE_MS = 60_000;
 const UNROUTED_ROWS = 20;
 const ATTENTION_ROWS = 10;
 
@@ -105,7 +106,9 @@ const unroutedPanel = rows => panel('Messages that reached no queue', table({
 
 function health(last) {
     const lag = Math.max(0, ...last.loops.map(loop => loop.lagNanos)) / 1e6;
-    const {counters} = last;
+    const {counters, standby} = last;
+    const recoveryPoint = standby && (standby.missing ? 'The standby has reported no copy'
+        : 'The recovery point of the standby is ' + f.duration(standby.recovery_point_age_ms) + ' old');
     const row = (good, yes, no, href) => h('li', null, good ? chip('good', yes)
         : [chip('warn', no), href && [' ', h('a', {href}, 'details')]]);
     return h('ul', {class: 'plain-list'},
@@ -118,6 +121,8 @@ function health(last) {
         row(!counters.slowConsumers, 'No slow consumers',
             f.plural(counters.slowConsumers, 'slow consumer'),
             '#/events?kind=slow_consumer'),
+        standby && row(!standby.missing && standby.recovery_point_age_ms < STANDBY_AGE_MS, recoveryPoint, recoveryPoint),
+        standby?.fenced && row(false, '', 'This site is fenced, and serves no clients'),
         row(lag < LAG_MS, 'Event loop lag is below ' + LAG_MS + ' ms', 'Event loop lag is ' + Math.round(lag) + ' ms'),
         row(!counters.failedChecks, 'No failed periodic checks', f.plural(counters.failedChecks, 'check') + ' failed: see the log'));
 }

@@ -6,7 +6,7 @@ import io.sluicemq.store.replica.Epoch;
 import io.sluicemq.store.replica.LogPosition;
 import io.sluicemq.store.replica.Replica;
 import io.sluicemq.store.replica.ReplicaListener;
-import io.sluicemq.store.replica.SnapshotSource;
+import io.sluicemq.store.SnapshotSource;
 import io.sluicemq.store.sim.RecyclingJournal;
 import io.sluicemq.store.sim.SimulatedDisk;
 import io.sluicemq.store.sim.SimulatedFaultException;

@@ -1,0 +1,15 @@
+package io.sluicemq.api.admin;
+
+import java.util.OptionalLong;
+
+/**
+ * A source's view of its standby.
+ *
+ * @param recoveryPointAgeMillis the age of the newest copy that a standby has reported to this process, if any has
+ * @param fenced whether the source has stopped serving clients for a planned switch
+ */
+public record StandbyView(OptionalLong recoveryPointAgeMillis, boolean fenced) {
+
+    /** The source and the standby both export this metric. */
+    public static final String METRIC = "sluicemq_standby_recovery_point_age_seconds";
+}

@@ -1,0 +1,266 @@
+package io.sluicemq.server;
+
+import io.sluicemq.api.admin.StandbyView;
+import io.sluicemq.base.FileErrorFormatter;
+import io.sluicemq.base.LogEvent;
+import io.sluicemq.base.resource.ResourceRegistry;
+import io.sluicemq.management.AdminSocket;
+import io.sluicemq.management.AdminSocketClient;
+import io.sluicemq.management.AdminSocketUnreachableException;
+import io.sluicemq.management.http.HttpApi;
+import io.sluicemq.management.http.HttpOptions;
+import io.sluicemq.management.http.HttpServer;
+import io.sluicemq.management.http.route.ApiJson;
+import io.sluicemq.management.http.route.ApiResponse;
+import io.sluicemq.management.http.route.ManagementShares;
+import io.sluicemq.server.config.StandbyConfig;
+import io.sluicemq.server.config.format.ConfigException;
+import io.sluicemq.server.config.listener.HttpConfig;
+import io.sluicemq.server.data.DataDirectory;
+import io.sluicemq.server.data.DataDirectoryException;
+import io.sluicemq.server.standby.Standby;
+import java.io.IOException;
+import java.io.PrintWriter;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Path;
+import java.util.Objects;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.TimeUnit;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+import tools.jackson.databind.node.ObjectNode;
+
+/** A running {@link Standby} with its probes, its metric and its admin socket, and the command that promotes it. */
+public final class StandbyProcess implements AutoCloseable {
+
+    private static final Logger LOG = LoggerFactory.getLogger(StandbyProcess.class);
+
+    private static final String STATUS_PATH = "/api/standby";
+    private static final String PROMOTE_PATH = "/api/standby/promote";
+
+    /** A path that drops packets must not keep an operator waiting for every source's timeout. */
+    private static final long LAST_ROUND_SECONDS = 3;
+
+    private final ReloadableConfig source;
+    private final Standby standby;
+    /** Completes after the response to the promotion has been sent. */
+    private final CompletableFuture<Void> promoted = new CompletableFuture<>();
+    private @Nullable AdminSocket admin;
+    private @Nullable HttpServer http;
+
+    private StandbyProcess(ReloadableConfig source, Standby standby) {
+        this.source = source;
+        this.standby = standby;
+    }
+
+    /** @throws StartupException if the directory or a port cannot be used */
+    public static StandbyProcess start(ServeOptions options) throws ConfigException {
+        ReloadableConfig source = StandaloneServer.source(options);
+        ReloadableConfig.LoadedConfig loaded = source.read();
+        StandbyConfig config = StandbyConfig.requireSources(loaded.standby(), loaded.settings());
+        StandbyProcess process = null;
+        try {
+            process = new StandbyProcess(source, Standby.start(Objects.requireNonNull(loaded.config().data()), config));
+            process.openEndpoints(loaded);
+            return process;
+        } catch (DataDirectoryException | IOException e) {
+            if (process != null) {
+                process.close();
+            }
+            throw new StartupException("cannot start the standby: " + e.getMessage(), e);
+        }
+    }
+
+    private void openEndpoints(ReloadableConfig.LoadedConfig loaded) throws IOException {
+        HttpConfig config = loaded.config().http();
+        admin = AdminSocket.open(
+                Objects.requireNonNull(loaded.config().data()), config.maxRequestSize(), () -> this::administer);
+        if (config.enabled()) {
+            HttpOptions options = HttpOptions.of(config.address().host(), config.address().port())
+                    .withTls(loaded.httpTls() == null ? null : ManagementEndpoints.toHttpTls(loaded.httpTls()));
+            var shares = new ManagementShares(new ResourceRegistry(), options.maxRequests(), options.maxRequestBytes());
+            http = HttpServer.open(options, shares, () -> this::observe);
+        }
+    }
+
+    /**
+     * Runs a standby until it is promoted, and then the broker with the same options.
+     *
+     * @return an exit code of {@link StandaloneServer}
+     */
+    public static int run(ServeOptions options, PrintWriter out, PrintWriter err) {
+        try (StandbyProcess process = start(options)) {
+            // The copy is consistent at every instant, so there is nothing to finish.
+            Thread exit = new Thread(() -> Runtime.getRuntime().halt(0), "sluicemq-exit");
+            Runtime.getRuntime().addShutdownHook(exit);
+            SighupHandler.install(process::reload);
+            out.println("SluiceMQ standby running");
+            out.flush();
+            Object outcome = CompletableFuture.anyOf(process.promoted, process.standby.failure()).join();
+            Runtime.getRuntime().removeShutdownHook(exit);
+            if (outcome instanceof String reason) {
+                throw new StartupException(reason, null);
+            }
+        } catch (ConfigException e) {
+            return e.report(err);
+        } catch (StartupException e) {
+            err.println("sluicemq: " + e.getMessage());
+            err.flush();
+            return StandaloneServer.EXIT_FAILED;
+        }
+        return StandaloneServer.run(options, out, err);
+    }
+
+    public Standby standby() {
+        return standby;
+    }
+
+    /** These paths need no login, because the standby has no users and they show only the age of the copy. */
+    private ApiResponse observe(HttpApi.Request request) {
+        boolean complete = standby.status().isPresent();
+        return switch (request.rawPath()) {
+            case "/health/live" -> ApiResponse.of(ApiJson.object().put("status", "live"));
+            case "/health/ready" ->
+                ApiResponse.of(complete ? 200 : 503, ApiJson.object().put("status", complete ? "standby" : "copying"));
+            case "/metrics" -> ApiResponse.of("text/plain; version=0.0.4; charset=utf-8",
+                    ("# TYPE " + StandbyView.METRIC + " gauge\n" + StandbyView.METRIC + " "
+                            + standby.status().map(each -> String.valueOf(each.ageMillis() / 1e3)).orElse("+Inf")
+                            + "\n").getBytes(StandardCharsets.UTF_8));
+            default -> ApiResponse.error(503, "standby", "this is a standby; see 'sluicemq promote --dry-run'");
+        };
+    }
+
+    private ApiResponse administer(HttpApi.Request request) {
+        return switch (request.method() + " " + request.rawPath()) {
+            case "GET " + STATUS_PATH -> {
+                standby.copyNow().completeOnTimeout(null, LAST_ROUND_SECONDS, TimeUnit.SECONDS).join();
+                ObjectNode json = ApiJson.object().set("problems", ApiJson.value(standby.problems()));
+                standby.status().ifPresent(status -> json.put("recovery_point", status.recoveryPointMillis())
+                        .put("final", status.isFinal()).put("description", status.description()));
+                yield ApiResponse.of(json);
+            }
+            case "POST " + PROMOTE_PATH -> promote("true".equals(request.query().get("accept_loss")));
+            case "POST /api/reload" -> reload();
+            default -> observe(request);
+        };
+    }
+
+    private ApiResponse promote(boolean acceptLoss) {
+        try {
+            standby.promote(acceptLoss);
+        } catch (IOException e) {
+            return ApiResponse.error(409, "not_promoted", e.getMessage());
+        }
+        LogEvent.STANDBY_PROMOTED.log(LOG, "Promoted this standby. {}", standby.status().orElseThrow().description());
+        // Closing the admin socket at once could cut the response off.
+        promoted.completeOnTimeout(null, 1, TimeUnit.SECONDS);
+        return ApiResponse.of(ApiJson.object());
+    }
+
+    private ApiResponse reload() {
+        try {
+            ReloadableConfig.LoadedConfig next = source.read();
+            standby.configure(StandbyConfig.requireSources(next.standby(), next.settings()));
+            if (http != null && next.httpTls() != null) {
+                http.tls(ManagementEndpoints.toHttpTls(next.httpTls()));
+            }
+            ObjectNode json = ApiJson.object().put("file", String.valueOf(source.file()));
+            json.putArray("applied").add("standby");
+            return ApiResponse.of(json);
+        } catch (ConfigException e) {
+            e.problems().forEach(problem -> LogEvent.CONFIGURATION_ERROR.log(LOG, "{}", problem));
+            return ApiResponse.error(400, "bad_request", e.getMessage());
+        }
+    }
+
+    @Override
+    public void close() {
+        if (admin != null) {
+            admin.close();
+        }
+        if (http != null) {
+            http.close();
+        }
+        try {
+            standby.close();
+        } catch (IOException e) {
+            LogEvent.DATA_DIRECTORY_NOT_CLOSED.log(LOG, "Cannot close the standby's data directory: {}", e.toString());
+        }
+    }
+
+    /** What the operator allows {@link #promote(Path, Consent, boolean, PrintWriter, PrintWriter)} to do. */
+    public enum Consent {
+        DRY_RUN,
+        LOSSLESS,
+        ACCEPT_LOSS
+    }
+
+    /**
+     * Prints what a promotion loses, and then promotes a running or stopped standby.
+     *
+     * @return 0 if it was promoted or the dry run has found a copy, 1 if not, 2 if the directory is unusable
+     */
+    public static int promote(Path data, Consent consent, boolean allowCorrupt, PrintWriter out, PrintWriter err) {
+        try {
+            if (!DataDirectory.isDataDirectory(data)) {
+                throw new DataDirectoryException(data + " is not the data directory of a standby");
+            }
+            try (DataDirectory locked = DataDirectory.open(data)) {
+                Standby.Status status = Standby.statusOf(locked);
+                if (!proceeds(status.description(), status.isFinal(), consent, out)) {
+                    return consent == Consent.DRY_RUN ? 0 : 1;
+                }
+                Standby.promote(locked, allowCorrupt);
+                out.println("Promoted. Start the broker with 'sluicemq serve'.");
+                return 0;
+            } catch (DataDirectoryException e) {
+                if (!e.isInUse() || allowCorrupt) {
+                    throw e;
+                }
+                return promoteRunning(data, consent, out);
+            }
+        } catch (DataDirectoryException | AdminSocketUnreachableException e) {
+            err.println("sluicemq: " + e.getMessage());
+            return 2;
+        } catch (IOException e) {
+            err.println("sluicemq: " + FileErrorFormatter.describe(e));
+            return 1;
+        } finally {
+            out.flush();
+            err.flush();
+        }
+    }
+
+    private static int promoteRunning(Path data, Consent consent, PrintWriter out)
+            throws IOException, AdminSocketUnreachableException {
+        AdminSocketClient.Response status = AdminSocketClient.request(data, "GET", STATUS_PATH, null);
+        if (!status.isSuccess()) {
+            throw new IOException("the process in " + data + " is not a standby");
+        }
+        status.json().path("problems").forEach(each -> out.println("Cannot copy from " + each.asString()));
+        if (!status.json().has("description")) {
+            throw new IOException("the first copy is not complete, so there is nothing to promote");
+        }
+        if (!proceeds(status.json().path("description").asString(), status.json().path("final").asBoolean(), consent,
+                out)) {
+            return consent == Consent.DRY_RUN ? 0 : 1;
+        }
+        AdminSocketClient.Response response = AdminSocketClient.request(
+                data, "POST", PROMOTE_PATH + "?accept_loss=" + (consent == Consent.ACCEPT_LOSS), ApiJson.object());
+        if (!response.isSuccess()) {
+            throw new IOException(response.reason());
+        }
+        out.println("Promoted. The process continues as the broker; from now on, start it with 'sluicemq serve'.");
+        return 0;
+    }
+
+    private static boolean proceeds(String description, boolean isFinal, Consent consent, PrintWriter out) {
+        out.println(description);
+        if (consent == Consent.LOSSLESS && !isFinal) {
+            out.println("Nothing was changed. Add --yes to accept the loss.");
+        }
+        out.flush();
+        return consent == Consent.ACCEPT_LOSS || consent == Consent.LOSSLESS && isFinal;
+    }
+}

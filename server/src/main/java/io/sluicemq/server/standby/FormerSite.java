@@ -1,0 +1,179 @@
+package io.sluicemq.server.standby;
+
+import io.sluicemq.base.LogEvent;
+import io.sluicemq.broker.journal.CommitRecord;
+import io.sluicemq.broker.journal.JournalRecordType;
+import io.sluicemq.cluster.ClusterDirectory;
+import io.sluicemq.cluster.ForcedRecovery;
+import io.sluicemq.server.data.DataDirectory;
+import io.sluicemq.shard.catalog.LocalShard;
+import io.sluicemq.store.JournalCopy;
+import io.sluicemq.store.JournalInspector;
+import io.sluicemq.store.disk.Disk;
+import io.sluicemq.store.disk.DurableFiles;
+import io.sluicemq.store.disk.FileSystemDisk;
+import java.io.IOException;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.FileSystemException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.StandardCopyOption;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.atomic.AtomicLong;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * The data of a broker whose standby has been promoted. When it becomes a standby itself, its files move to a directory
+ * {@code former-site-N}, from which the messages that were not replicated can be exported.
+ *
+ * @param fork the position from which the two sites have different records
+ * @param replicated whether the switch was planned, so that nothing is lost with the files
+ */
+public record FormerSite(String name, long sharedRun, long fork, boolean replicated) {
+
+    private static final Logger LOG = LoggerFactory.getLogger(FormerSite.class);
+
+    private static final String PREFIX = "former-site-";
+
+    /** Describes the move while it is incomplete, and then stays in the target directory. */
+    private static final String PLAN_FILE = "adopting";
+
+    private static final List<String> FILES = Stream.concat(SiteSnapshot.DOCUMENTS.stream(),
+            Stream.of(DataDirectory.JOURNAL_DIRECTORY, DataDirectory.JOURNAL_MARKER, DataDirectory.SITE_FILE, "cluster",
+                    "quarantine", "history.json"))
+            .toList();
+
+    /**
+     * Returns null if the directory has no data of a broker.
+     *
+     * @throws StandbyRefusedException if it has, and the source is not its successor
+     */
+    static @Nullable FormerSite plan(Path data, SiteHistory source) throws IOException {
+        Path journal = data.resolve(DataDirectory.JOURNAL_DIRECTORY);
+        boolean member = ClusterDirectory.isMember(data);
+        if (!member && !(Files.isDirectory(journal) && JournalInspector.hasSegments(journal))) {
+            return null;
+        }
+        Path file = data.resolve(DataDirectory.SITE_FILE);
+        SiteHistory own = SiteHistory.parse(member
+                ? ClusterDirectory.storedDocuments(data).get(DataDirectory.SITE_FILE)
+                : Files.exists(file) ? Files.readAllBytes(file) : null);
+        long shared = own.lastSharedRun(source);
+        SiteHistory.Run promotion = source.promotionAfter(shared).orElseThrow(() -> new StandbyRefusedException(
+                "wrong source: " + data + " holds the data of a broker, and the source was not promoted from a copy of"
+                        + " it; nothing was changed. Correct standby.sources, or use an empty data directory"));
+        int number = 1;
+        while (Files.exists(data.resolve(PREFIX + number))) {
+            number++;
+        }
+        return new FormerSite(PREFIX + number, shared, Math.min(source.endOf(shared), own.endOf(shared)),
+                own.isFenced() && own.fence() == promotion.sourceFence());
+    }
+
+    void begin(Path standby) throws IOException {
+        StandbyDirectory.write(standby, PLAN_FILE, name + " " + sharedRun + " " + fork + " " + replicated + "\n");
+    }
+
+    private static FormerSite read(Path directory) throws IOException {
+        String text = Files.readString(directory.resolve(PLAN_FILE)).strip();
+        if (!text.matches(PREFIX + "\\d+( \\d{1,18}){2} (true|false)")) {
+            throw new StandbyRefusedException(directory.resolve(PLAN_FILE) + " is corrupt");
+        }
+        String[] words = text.split(" ", -1);
+        return new FormerSite(words[0], Long.parseLong(words[1]), Long.parseLong(words[2]), words[3].equals("true"));
+    }
+
+    /** Carries out a plan that has begun, if there is one. Every step can be repeated after a crash. */
+    static void complete(Path data, Path standby, Path copy) throws IOException {
+        if (Files.notExists(standby.resolve(PLAN_FILE))) {
+            return;
+        }
+        FormerSite plan = read(standby);
+        Path target = data.resolve(plan.name);
+        StandbyDirectory.createPrivate(target);
+        for (String name : FILES) {
+            if (Files.exists(data.resolve(name))) {
+                Files.move(data.resolve(name), target.resolve(name), StandardCopyOption.ATOMIC_MOVE);
+            }
+        }
+        DataDirectory.writeFormat(target);
+        DurableFiles.sync(data);
+        plan.link(target.resolve(DataDirectory.JOURNAL_DIRECTORY), copy);
+        Files.move(standby.resolve(PLAN_FILE), target.resolve(PLAN_FILE), StandardCopyOption.ATOMIC_MOVE);
+        DurableFiles.sync(target);
+        DurableFiles.sync(standby);
+        if (!plan.replicated) {
+            LogEvent.FORMER_SITE_KEPT.log(LOG, "Moved this site's own data to {}; it may have unreplicated messages",
+                    target);
+        }
+    }
+
+    /** Both sites have the segments before the fork, which therefore need neither a transfer nor space. */
+    private void link(Path journal, Path copy) throws IOException {
+        for (Disk.Entry file : new FileSystemDisk(journal).list()) {
+            if (JournalCopy.isSegmentBefore(file, fork) && Files.notExists(copy.resolve(file.name()))) {
+                try {
+                    Files.createLink(copy.resolve(file.name()), journal.resolve(file.name()));
+                } catch (FileSystemException | UnsupportedOperationException e) {
+                    return; // without hard links, the source sends the segments
+                }
+            }
+        }
+    }
+
+    /** Deletes the former sites that have nothing of their own. The directory must have a complete copy. */
+    static void deleteReplicated(Path data) throws IOException {
+        try (Stream<Path> files = Files.list(data)) {
+            for (Path each : files.filter(file -> file.getFileName().toString().startsWith(PREFIX)).toList()) {
+                if (Files.exists(each.resolve(PLAN_FILE)) && read(each).replicated) {
+                    DurableFiles.deleteTree(each);
+                }
+            }
+        }
+    }
+
+    public static boolean isFormerSite(Path directory) {
+        return Files.exists(directory.resolve(PLAN_FILE));
+    }
+
+    /**
+     * Makes a locked directory that of a fenced single broker, which runs no links and serves no clients.
+     *
+     * @return a position at or after which every message is stored that the other site has not received
+     */
+    public static long prepareExport(Path directory) throws IOException {
+        if (ClusterDirectory.isMember(directory)) {
+            ForcedRecovery.run(directory); // the last confirmed messages may be only in the consensus log
+            for (Map.Entry<String, byte[]> document : ClusterDirectory.storedDocuments(directory).entrySet()) {
+                if (SiteSnapshot.DOCUMENTS.contains(document.getKey()) && document.getValue().length > 0) {
+                    StandbyDirectory.write(
+                            directory, document.getKey(), new String(document.getValue(), StandardCharsets.UTF_8));
+                }
+            }
+            Files.move(directory.resolve("cluster"), directory.resolve("cluster.former"));
+        }
+        if (Files.exists(directory.resolve(LocalShard.FILE))) {
+            Files.move(directory.resolve(LocalShard.FILE), directory.resolve(LocalShard.FILE + ".former"),
+                    StandardCopyOption.REPLACE_EXISTING);
+        }
+        StandbyDirectory.write(directory, DataDirectory.SITE_FILE, SiteHistory.EMPTY.fenced().text());
+        long fork = read(directory).fork;
+        // The messages of a transaction precede its commit. If commits may have been deleted, any of them can be late.
+        AtomicLong committedLate = new AtomicLong(fork);
+        AtomicLong transactional = new AtomicLong(fork);
+        boolean complete = JournalCopy.scan(new FileSystemDisk(directory.resolve(DataDirectory.JOURNAL_DIRECTORY)),
+                fork, (position, type, payload) -> {
+                    if (type == JournalRecordType.BODY) {
+                        transactional.accumulateAndGet(position, Math::min);
+                    } else if (type == JournalRecordType.COMMIT && position >= fork) {
+                        CommitRecord.readPublishes(
+                                payload, each -> committedLate.accumulateAndGet(each.position(), Math::min));
+                    }
+                });
+        return complete ? committedLate.get() : transactional.get();
+    }
+}

@@ -1,0 +1,137 @@
+package io.sluicemq.server.standby;
+
+import io.sluicemq.base.CryptoFunctions;
+import io.sluicemq.cluster.net.NodePayload;
+import io.sluicemq.server.config.stored.StoredSettings;
+import io.sluicemq.server.config.user.UserConfigKeys;
+import io.sluicemq.shard.catalog.LocalShard;
+import io.sluicemq.store.JournalManifest;
+import io.sluicemq.store.disk.RecordVersion;
+import java.io.DataInputStream;
+import java.io.DataOutputStream;
+import java.io.EOFException;
+import java.io.IOException;
+import java.nio.charset.StandardCharsets;
+import java.util.Arrays;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The state of a source at one instant, except for the contents of its journal files.
+ *
+ * @param takenMillis by the source's clock; the snapshot has every change that was confirmed before
+ * @param history is fenced only if the source had also closed all its connections
+ * @param documents the {@link #DOCUMENTS} in one array, which is empty in a response if the standby has them
+ */
+public record SiteSnapshot(long takenMillis, SiteHistory history, JournalManifest journal, byte[] documents) {
+
+    /** The files of a data directory that a standby copies besides the journal. */
+    public static final List<String> DOCUMENTS =
+            List.of(StoredSettings.FILE, UserConfigKeys.DEFAULT_USERS_FILE, LocalShard.FILE);
+
+    private static final int FORMAT = 1;
+
+    /** Returns a document's content, or null if it does not exist. */
+    public interface DocumentReader {
+        byte @Nullable [] read(String name) throws IOException;
+    }
+
+    /**
+     * The payload with which a standby opens a snapshot. It describes the copy that is durable there.
+     *
+     * @param run 0 if there is no copy
+     */
+    record Request(long run, long end, long takenMillis, byte[] documentsDigest) {
+
+        static Request of(@Nullable SiteSnapshot copy) {
+            return copy == null
+                    ? new Request(0, 0, 0, new byte[0])
+                    : new Request(copy.history.currentRun(), copy.journal.end(), copy.takenMillis, copy.digest());
+        }
+
+        byte[] encode() throws IOException {
+            return NodePayload.encode(out -> {
+                out.writeLong(run);
+                out.writeLong(end);
+                out.writeLong(takenMillis);
+                write(out, documentsDigest);
+            });
+        }
+
+        static Request decode(byte[] payload) throws IOException {
+            DataInputStream in = NodePayload.decode(payload);
+            return new Request(in.readLong(), in.readLong(), in.readLong(), read(in));
+        }
+    }
+
+    public static byte[] pack(DocumentReader reader) throws IOException {
+        return NodePayload.encode(out -> {
+            for (String name : DOCUMENTS) {
+                write(out, reader.read(name) instanceof byte[] content ? content : new byte[0]);
+            }
+        });
+    }
+
+    /** Returns the documents that exist, by name. */
+    Map<String, byte[]> unpack() throws IOException {
+        Map<String, byte[]> all = new LinkedHashMap<>();
+        DataInputStream in = NodePayload.decode(documents);
+        for (String name : DOCUMENTS) {
+            all.put(name, read(in));
+        }
+        all.values().removeIf(content -> content.length == 0);
+        return all;
+    }
+
+    private byte[] digest() {
+        return CryptoFunctions.sha256(documents);
+    }
+
+    /** Whether the journal begins with the records of the copy that the request describes. */
+    boolean continues(Request copy) {
+        return copy.end <= history.endOf(copy.run) && copy.end <= journal.end();
+    }
+
+    /** Omits the documents if the standby has them. */
+    SiteSnapshot asResponseTo(Request request) {
+        return Arrays.equals(digest(), request.documentsDigest) ? withDocuments(new byte[0]) : this;
+    }
+
+    SiteSnapshot withDocuments(byte[] others) {
+        return new SiteSnapshot(takenMillis, history, journal, others);
+    }
+
+    byte[] encode() throws IOException {
+        return NodePayload.encode(out -> {
+            out.writeInt(FORMAT);
+            out.writeInt(RecordVersion.CURRENT.number());
+            out.writeLong(takenMillis);
+            write(out, history.text().getBytes(StandardCharsets.UTF_8));
+            write(out, journal.encode());
+            write(out, documents);
+        });
+    }
+
+    static SiteSnapshot decode(byte[] bytes) throws IOException {
+        DataInputStream in = NodePayload.decode(bytes);
+        if (in.readInt() != FORMAT || in.readInt() > RecordVersion.CURRENT.number()) {
+            throw new IOException("the data comes from a newer release of SluiceMQ; upgrade the standby");
+        }
+        return new SiteSnapshot(in.readLong(), SiteHistory.parse(read(in)), JournalManifest.decode(read(in)), read(in));
+    }
+
+    private static void write(DataOutputStream out, byte[] bytes) throws IOException {
+        out.writeInt(bytes.length);
+        out.write(bytes);
+    }
+
+    private static byte[] read(DataInputStream in) throws IOException {
+        int length = in.readInt();
+        if (length < 0 || length > in.available()) {
+            throw new EOFException("invalid field length " + length);
+        }
+        return in.readNBytes(length);
+    }
+}

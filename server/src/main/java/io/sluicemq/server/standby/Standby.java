@@ -1,0 +1,284 @@
+package io.sluicemq.server.standby;
+
+import io.sluicemq.base.FileErrorFormatter;
+import io.sluicemq.base.LogEvent;
+import io.sluicemq.base.LogRateLimiter;
+import io.sluicemq.base.option.HostPort;
+import io.sluicemq.cluster.net.NodeConnection;
+import io.sluicemq.cluster.net.NodeNetwork;
+import io.sluicemq.cluster.net.NodeRequest;
+import io.sluicemq.cluster.net.SnapshotRead;
+import io.sluicemq.server.config.StandbyConfig;
+import io.sluicemq.server.data.DataDirectory;
+import io.sluicemq.server.data.DataDirectoryException;
+import io.sluicemq.store.CorruptJournalException;
+import io.sluicemq.store.SnapshotSource;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentSkipListMap;
+import java.util.concurrent.Semaphore;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicReference;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/** Repeats the catch-up copy from whichever of its sources leads, on a thread of its own. Thread-safe. */
+public final class Standby implements AutoCloseable {
+
+    private static final Logger LOG = LoggerFactory.getLogger(Standby.class);
+
+    private static final Duration PAUSE = Duration.ofMillis(500);
+
+    /** Between two sources, of which all but the leader refuse. */
+    private static final Duration RETRY_PAUSE = Duration.ofMillis(100);
+
+    /** Each attempt transfers the corrupt file again. */
+    private static final Duration CORRUPTION_PAUSE = Duration.ofSeconds(10);
+
+    /** With segments of the default size, this verifies 4 MiB per second, as a cluster member does. */
+    private static final long VERIFY_INTERVAL_NANOS = TimeUnit.SECONDS.toNanos(16);
+
+    /**
+     * The state of the copy.
+     *
+     * @param recoveryPointMillis by the source's clock; the copy has every change that was confirmed before
+     * @param isFinal whether the source was fenced, so that a promotion loses nothing
+     * @param description what a promotion loses
+     */
+    public record Status(long recoveryPointMillis, long ageMillis, boolean isFinal, String description) {
+        static Status of(StandbyDirectory.Copy copy) {
+            return new Status(copy.snapshot().takenMillis(), copy.ageMillis(), copy.isFinal(), copy.describe());
+        }
+    }
+
+    private final DataDirectory data;
+    private final StandbyDirectory directory;
+    private final NodeNetwork network = new NodeNetwork("standby", StandbyPort.TIMEOUT);
+    private final Thread thread = Thread.ofPlatform().daemon().name("sluicemq-standby").unstarted(this::run);
+    private final Semaphore wakeUps = new Semaphore(0);
+    private final CompletableFuture<String> failure = new CompletableFuture<>();
+    private final AtomicReference<CompletableFuture<Void>> nextRound = new AtomicReference<>(new CompletableFuture<>());
+    /** Why the last attempt with each source has failed; empty after a success. */
+    private final Map<String, String> problems = new ConcurrentSkipListMap<>();
+    private final LogRateLimiter problemLog = new LogRateLimiter(TimeUnit.SECONDS.toNanos(30));
+    private volatile StandbyConfig config;
+    private volatile boolean stopping;
+
+    /** This field and the following ones are confined to the thread. */
+    private @Nullable NodeConnection connection;
+    private int sourceIndex;
+    private int failedAttempts;
+    private int verifiedFiles;
+    private long nextVerificationNanos = System.nanoTime() + VERIFY_INTERVAL_NANOS;
+
+    private Standby(DataDirectory data, StandbyDirectory directory, StandbyConfig config) {
+        this.data = data;
+        this.directory = directory;
+        this.config = config;
+    }
+
+    /**
+     * Locks the directory and starts to verify its copy, if it has one, and then to copy.
+     *
+     * @throws IOException if the state of the copy is corrupt; nothing was changed
+     */
+    public static Standby start(Path path, StandbyConfig config) throws DataDirectoryException, IOException {
+        DataDirectory data = DataDirectory.open(path);
+        try {
+            Standby standby = new Standby(data, new StandbyDirectory(path), config);
+            standby.thread.start();
+            return standby;
+        } catch (IOException | RuntimeException e) {
+            data.close();
+            throw e;
+        }
+    }
+
+    /** Applies the sources and certificates to the next connection. */
+    public void configure(StandbyConfig next) {
+        config = next;
+    }
+
+    /** Empty until the first copy is complete. */
+    public Optional<Status> status() {
+        return Optional.ofNullable(directory.copy()).map(Status::of);
+    }
+
+    /** Returns why the copy does not advance; empty if the last round has succeeded. */
+    public List<String> problems() {
+        return problems.entrySet().stream().map(each -> each.getKey() + ": " + each.getValue()).toList();
+    }
+
+    /** Completes with the reason if the standby has stopped because it cannot use its directory. */
+    public CompletableFuture<String> failure() {
+        return failure.copy();
+    }
+
+    /** Skips the pause. The result completes when a round that begins after this call has copied or every source has failed. */
+    public CompletableFuture<Void> copyNow() {
+        CompletableFuture<Void> round = nextRound.get().copy();
+        wakeUps.release();
+        return round;
+    }
+
+    private void run() {
+        try {
+            directory.verifyAll();
+            while (!stopping) {
+                CompletableFuture<Void> round = nextRound.getAndSet(new CompletableFuture<>());
+                Duration pause = round();
+                round.complete(null);
+                if (System.nanoTime() - nextVerificationNanos >= 0 && directory.files() > 0) {
+                    directory.verify(verifiedFiles++ % directory.files());
+                    nextVerificationNanos = System.nanoTime() + VERIFY_INTERVAL_NANOS;
+                }
+                if (wakeUps.tryAcquire(pause.toNanos(), TimeUnit.NANOSECONDS)) {
+                    wakeUps.drainPermits();
+                }
+            }
+        } catch (IOException e) {
+            failure.complete(describe(e));
+        } catch (InterruptedException | RuntimeException | Error e) {
+            LOG.debug("The standby failed", e);
+            failure.complete("internal error: " + e);
+        }
+    }
+
+    private static String describe(IOException e) {
+        return e instanceof StandbyRefusedException ? Objects.requireNonNull(e.getMessage()) : FileErrorFormatter.describe(e);
+    }
+
+    /** Tries each source, and the current one twice, until one succeeds. Returns the pause before the next round. */
+    private Duration round() throws StandbyRefusedException {
+        List<HostPort> sources = config.sources();
+        Duration pause = RETRY_PAUSE;
+        for (int left = sources.size() + (connection == null ? 0 : 1); left > 0 && !stopping; left--) {
+            HostPort source = sources.get(sourceIndex % sources.size());
+            boolean wasConnected = connection != null;
+            try {
+                copyFrom(source);
+                if (!wasConnected) {
+                    LogEvent.STANDBY_COPYING.log(LOG, "The copy is up to date with {}", source);
+                }
+                problems.clear();
+                failedAttempts = 0;
+                return PAUSE;
+            } catch (StandbyRefusedException e) {
+                throw e;
+            } catch (CorruptJournalException e) {
+                problems.put(source.toString(), "the source's journal is corrupt: " + e.file() + " at offset "
+                        + e.offset() + "; the copy is unchanged");
+                pause = CORRUPTION_PAUSE;
+            } catch (IOException e) {
+                problems.put(source.toString(), describe(e));
+            }
+            Optional.ofNullable(connection).ifPresent(NodeConnection::close);
+            connection = null;
+            sourceIndex = (sourceIndex + (wasConnected ? 0 : 1)) % sources.size();
+        }
+        if (!stopping && ++failedAttempts > 1) { // a single failure is usual when the source deletes a file
+            LogEvent.STANDBY_BEHIND.log(LOG, problemLog, System.nanoTime(), "Cannot copy from any source: {}",
+                    String.join("; ", problems()));
+        }
+        return failedAttempts > 10 && pause.equals(RETRY_PAUSE) ? PAUSE : pause;
+    }
+
+    private void copyFrom(HostPort source) throws IOException {
+        if (connection == null) {
+            network.configure(StandbyPort.settings(
+                    config, Map.of(StandbyPort.NAME, new NodeNetwork.Route(source.host(), 0, source.port()))));
+            connection = network.connect(StandbyPort.NAME);
+        }
+        SiteSnapshot own = directory.copy() instanceof StandbyDirectory.Copy copy ? copy.snapshot() : null;
+        long requestedMillis = System.currentTimeMillis();
+        SiteSnapshot wanted =
+                SiteSnapshot.decode(connection.call(NodeRequest.OPEN_SNAPSHOT, SiteSnapshot.Request.of(own).encode()));
+        if (wanted.documents().length == 0 && own != null) {
+            wanted = wanted.withDocuments(own.documents());
+        }
+        wanted.unpack(); // invalid documents must not become part of the copy
+        directory.install(new StandbyDirectory.Copy(wanted, requestedMillis), new RemoteFiles(connection, wanted));
+    }
+
+    private record RemoteFiles(NodeConnection connection, SiteSnapshot snapshot) implements SnapshotSource {
+        @Override
+        public byte[] marker() throws IOException {
+            return snapshot.journal().encode();
+        }
+
+        @Override
+        public byte[] read(long fileId, long offset, int length) throws IOException {
+            return new SnapshotRead(fileId, offset, length).call(connection);
+        }
+
+        @Override
+        public void close() {
+            connection.close();
+        }
+    }
+
+    /**
+     * Stops copying, verifies the copy and makes the directory a broker's. The standby must be closed afterwards.
+     *
+     * @param acceptLoss whether to promote a copy that is not final
+     * @throws IOException if the promotion is refused; if the standby has stopped, {@link #failure} completes too
+     */
+    public synchronized void promote(boolean acceptLoss) throws IOException {
+        requirePromotable(directory, acceptLoss);
+        stop();
+        try {
+            requirePromotable(directory, acceptLoss);
+            directory.verifyAll();
+            directory.promote();
+        } catch (IOException e) {
+            failure.complete(describe(e));
+            throw e;
+        }
+    }
+
+    private static void requirePromotable(StandbyDirectory directory, boolean acceptLoss) throws IOException {
+        if (!directory.requireCopy().isFinal() && !acceptLoss) {
+            throw new StandbyRefusedException("the source is not fenced; add --yes to accept the loss");
+        }
+    }
+
+    /** Returns the state of the copy in a locked directory. */
+    public static Status statusOf(DataDirectory data) throws IOException {
+        return Status.of(new StandbyDirectory(data.path()).requireCopy());
+    }
+
+    /** Promotes the copy in a locked directory, whatever its age. */
+    public static void promote(DataDirectory data, boolean allowCorrupt) throws IOException {
+        StandbyDirectory directory = new StandbyDirectory(data.path());
+        if (!allowCorrupt) {
+            directory.verifyAll();
+        }
+        directory.promote();
+    }
+
+    /** The thread is not interrupted, which would close the file that it writes. */
+    private void stop() throws IOException {
+        stopping = true;
+        wakeUps.release();
+        network.close();
+        try {
+            thread.join();
+        } catch (InterruptedException e) {
+            Thread.currentThread().interrupt();
+            throw new IOException("interrupted while the standby stops", e);
+        }
+    }
+
+    @Override
+    public synchronized void close() throws IOException {
+        stop();
+        data.close();
+    }
+}

@@ -1,0 +1,232 @@
+package io.sluicemq.server.standby;
+
+import io.sluicemq.server.config.user.UserConfigKeys;
+import io.sluicemq.server.data.DataDirectory;
+import io.sluicemq.server.users.UsersFile;
+import io.sluicemq.shard.catalog.LocalShard;
+import io.sluicemq.store.CorruptJournalException;
+import io.sluicemq.store.JournalCopy;
+import io.sluicemq.store.SnapshotSource;
+import io.sluicemq.store.disk.DurableFiles;
+import io.sluicemq.store.disk.FileSystemDisk;
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.StandardCopyOption;
+import java.nio.file.attribute.PosixFilePermissions;
+import java.time.Instant;
+import java.util.Arrays;
+import java.util.Map;
+import java.util.zip.CRC32C;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * A standby's files in a data directory that the caller has locked. One thread changes them at a time.
+ *
+ * <pre>
+ * standby/log/      the journal's copy; while it exists, no broker starts on the directory
+ * standby/state     the committed {@link Copy} and its CRC-32C; replacing it advances the copy
+ * standby/run       the run of the source from which the uncommitted data comes
+ * standby/adopting  see {@link FormerSite}
+ * </pre>
+ */
+final class StandbyDirectory {
+
+    /** @param requestedMillis when the snapshot was requested, by this host's clock */
+    record Copy(SiteSnapshot snapshot, long requestedMillis) {
+        long ageMillis() {
+            return Math.max(0, System.currentTimeMillis() - requestedMillis);
+        }
+
+        boolean isFinal() {
+            return snapshot.history().isFenced();
+        }
+
+        /** Says what a promotion loses. */
+        String describe() {
+            Instant taken = Instant.ofEpochMilli(snapshot.takenMillis());
+            return isFinal()
+                    ? "The source was fenced and the copy was complete at " + taken + ", so no confirmed persistent"
+                            + " message or other durable change is lost."
+                    : "The recovery point is " + taken + ", " + ageMillis() / 1000 + " s ago. Whatever the source has"
+                            + " confirmed since is lost, and messages that were acknowledged since are delivered"
+                            + " again. The source is not fenced: make sure that it serves no clients, or run"
+                            + " 'sluicemq fence' there to lose nothing.";
+        }
+    }
+
+    private final Path data;
+    private final Path root;
+    private final Path journal;
+    private final JournalCopy files;
+    private volatile @Nullable Copy copy;
+    private long run;
+
+    StandbyDirectory(Path data) throws IOException {
+        this.data = data;
+        this.root = data.resolve(DataDirectory.STANDBY_DIRECTORY);
+        this.journal = root.resolve(DataDirectory.JOURNAL_DIRECTORY);
+        if (DataDirectory.isStandby(data)) {
+            DurableFiles.sync(root); // the last process may have been killed directly after it replaced the state
+            copy = readState();
+        }
+        this.files = new JournalCopy(new FileSystemDisk(journal), copy == null ? null : copy.snapshot.journal());
+    }
+
+    private @Nullable Copy readState() throws IOException {
+        Path file = root.resolve("state");
+        if (Files.notExists(file)) {
+            return null;
+        }
+        byte[] bytes = DurableFiles.read(file);
+        int length = bytes.length - Integer.BYTES;
+        if (length < Long.BYTES || ByteBuffer.wrap(bytes).getInt(length) != checksum(bytes, length)) {
+            throw new StandbyRefusedException(file + " is corrupt; nothing was changed. Move " + root
+                    + " away to start a new copy");
+        }
+        return new Copy(
+                SiteSnapshot.decode(Arrays.copyOfRange(bytes, Long.BYTES, length)), ByteBuffer.wrap(bytes).getLong());
+    }
+
+    private static int checksum(byte[] bytes, int length) {
+        CRC32C crc = new CRC32C();
+        crc.update(bytes, 0, length);
+        return (int) crc.getValue();
+    }
+
+    /** Null until the first copy is complete. Thread-safe. */
+    @Nullable
+    Copy copy() {
+        return copy;
+    }
+
+    /** Advances the copy to a snapshot. After a failure the copy is unchanged, and the next call resumes. */
+    void install(Copy next, SnapshotSource source) throws IOException {
+        SiteSnapshot wanted = next.snapshot;
+        Copy previous = copy;
+        if (previous != null) {
+            requireContinuation(previous.snapshot, wanted);
+        } else {
+            prepare(wanted.history());
+        }
+        if (run != wanted.history().currentRun()) {
+            switchRun(wanted.history());
+        }
+        files.fetch(wanted.journal(), source);
+        byte[] encoded = wanted.encode();
+        ByteBuffer state = ByteBuffer.allocate(Long.BYTES + encoded.length + Integer.BYTES);
+        state.putLong(next.requestedMillis).put(encoded).putInt(checksum(state.array(), state.position()));
+        try {
+            DurableFiles.replace(root.resolve("state"), state.array());
+        } catch (IOException e) {
+            // Either state may be on disk, so a further round could delete the files of the one that is.
+            throw new StandbyRefusedException("cannot store the state of the copy in " + root + ": " + e);
+        }
+        copy = next;
+        files.commit(wanted.journal());
+        if (previous == null) {
+            FormerSite.deleteReplicated(data);
+        }
+    }
+
+    private void requireContinuation(SiteSnapshot own, SiteSnapshot wanted) throws IOException {
+        if (!own.journal().journalId().equals(wanted.journal().journalId())) {
+            throw new IOException("wrong source: it has the journal " + wanted.journal().journalId()
+                    + ", but this is a copy of " + own.journal().journalId() + "; nothing was changed."
+                    + " Correct standby.sources, or use an empty data directory");
+        }
+        if (!wanted.continues(SiteSnapshot.Request.of(own))) {
+            throw new IOException("wrong source: its journal does not continue this copy, as after a restore or a"
+                    + " repair; nothing was changed. Promote this copy, or use an empty data directory");
+        }
+    }
+
+    private void prepare(SiteHistory source) throws IOException {
+        if (!DataDirectory.isStandby(data)) {
+            FormerSite former = FormerSite.plan(data, source);
+            DurableFiles.deleteTree(root); // an interrupted promotion or adoption may have left files
+            createPrivate(root);
+            if (former != null) {
+                former.begin(root);
+                writeRun(former.sharedRun());
+            }
+            createPrivate(journal);
+            DurableFiles.sync(root);
+            DurableFiles.sync(data);
+        }
+        FormerSite.complete(data, root, journal);
+    }
+
+    static void createPrivate(Path directory) throws IOException {
+        Files.createDirectories(directory);
+        if (directory.getFileSystem().supportedFileAttributeViews().contains("posix")) {
+            Files.setPosixFilePermissions(directory, PosixFilePermissions.fromString("rwx------"));
+        }
+    }
+
+    private void switchRun(SiteHistory history) throws IOException {
+        Path file = root.resolve("run");
+        byte[] stored = Files.exists(file) ? Files.readAllBytes(file) : new byte[0];
+        files.discardFrom(stored.length == Long.BYTES ? history.endOf(ByteBuffer.wrap(stored).getLong()) : -1);
+        writeRun(history.currentRun());
+        run = history.currentRun();
+    }
+
+    private void writeRun(long id) throws IOException {
+        DurableFiles.replace(root.resolve("run"), ByteBuffer.allocate(Long.BYTES).putLong(id).array());
+    }
+
+    int files() {
+        return files.files();
+    }
+
+    void verify(int index) throws IOException {
+        try {
+            files.verify(index);
+        } catch (CorruptJournalException e) {
+            throw new StandbyRefusedException("the copy is corrupt: " + journal.resolve(e.file()) + " at offset "
+                    + e.offset() + "; nothing was changed. Move " + root + " away to start a new copy. If the source"
+                    + " is lost, run 'sluicemq promote --allow-corrupt' and then 'sluicemq journal repair'");
+        }
+    }
+
+    void verifyAll() throws IOException {
+        for (int i = 0; i < files(); i++) {
+            verify(i);
+        }
+    }
+
+    Copy requireCopy() throws IOException {
+        if (copy instanceof Copy complete) {
+            return complete;
+        }
+        throw new StandbyRefusedException(DataDirectory.isStandby(data)
+                ? "the first copy in " + data + " is not complete, so there is nothing to promote"
+                : data + " is not the data directory of a standby, or no source has been reached");
+    }
+
+    /** Turns the directory into that of a single broker. It remains a standby's until the journal's rename. */
+    void promote() throws IOException {
+        SiteSnapshot snapshot = requireCopy().snapshot;
+        files.finish();
+        for (Map.Entry<String, byte[]> document : snapshot.unpack().entrySet()) {
+            // Like a restored shard, this one must compare its virtual hosts with the latest catalog before it serves.
+            write(data, document.getKey(), document.getKey().equals(LocalShard.FILE)
+                    ? LocalShard.parse(document.getValue()).withConfirmed(false).text()
+                    : new String(document.getValue(), StandardCharsets.UTF_8));
+        }
+        write(data, DataDirectory.SITE_FILE, snapshot.history().promotedAt(snapshot.journal().end()).text());
+        DataDirectory.writeFormat(data);
+        Files.move(journal, data.resolve(DataDirectory.JOURNAL_DIRECTORY), StandardCopyOption.ATOMIC_MOVE);
+        DurableFiles.sync(root);
+        DurableFiles.sync(data);
+        DurableFiles.deleteTree(root);
+    }
+
+    /** Only the owner can read the file, as {@link UserConfigKeys#DEFAULT_USERS_FILE} requires. */
+    static void write(Path directory, String name, String text) throws IOException {
+        UsersFile.replace(directory.resolve(name).toAbsolutePath(), text);
+    }
+}

@@ -1,0 +1,142 @@
+package io.sluicemq.server.standby;
+
+import io.sluicemq.cluster.net.NodeHandler;
+import io.sluicemq.cluster.net.NodeNetwork;
+import io.sluicemq.cluster.net.NodeRequest;
+import io.sluicemq.cluster.net.SnapshotRead;
+import io.sluicemq.server.config.StandbyConfig;
+import io.sluicemq.store.SnapshotSource;
+import java.io.IOException;
+import java.io.InterruptedIOException;
+import java.net.ProtocolException;
+import java.time.Duration;
+import java.util.Map;
+import java.util.OptionalLong;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicLong;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The port on which a broker serves the two requests of the catch-up copy, and no others. Its callers are not trusted:
+ * their connections, requests, snapshots and bytes are limited, and no thread of the broker waits for them. Thread-safe.
+ */
+public final class StandbyPort implements AutoCloseable {
+
+    /** The name under which a standby expects this port, so that it cannot mistake a cluster port for it. */
+    static final String NAME = "standby source";
+
+    static final Duration TIMEOUT = Duration.ofSeconds(5);
+
+    private static final NodeNetwork.PortLimits LIMITS =
+            new NodeNetwork.PortLimits(4, 256, Duration.ofSeconds(15), Duration.ofMillis(50));
+
+    private static final long OPEN_NANOS = TimeUnit.MILLISECONDS.toNanos(50);
+
+    /** A smaller read counts as this many bytes, which limits the rate of requests. */
+    private static final int MIN_READ_COST = 64 << 10;
+
+    /** The serving broker. */
+    public interface Source {
+        /** @throws IOException also if this node does not lead */
+        Opened open(long copiedEnd) throws IOException;
+    }
+
+    public record Opened(SiteSnapshot snapshot, SnapshotSource files) {}
+
+    private final NodeNetwork network = new NodeNetwork(NAME, TIMEOUT);
+    private final Source source;
+    private final AtomicLong nextOpenNanos = new AtomicLong(System.nanoTime());
+    private final AtomicLong nextReadNanos = new AtomicLong(System.nanoTime());
+    private final AtomicLong recoveryPointMillis = new AtomicLong();
+    private volatile long bytesPerSecond;
+
+    public StandbyPort(StandbyConfig config, Source source) throws IOException {
+        this.source = source;
+        configure(config);
+        try {
+            network.listen(config.address().host(), config.address().port(), Session::new, LIMITS);
+        } catch (IOException e) {
+            network.close();
+            throw e;
+        }
+    }
+
+    /** Applies the rate, and the certificates to new connections. */
+    public void configure(StandbyConfig config) {
+        bytesPerSecond = config.bytesPerSecond();
+        network.configure(settings(config, Map.of()));
+    }
+
+    static NodeNetwork.Settings settings(StandbyConfig config, Map<String, NodeNetwork.Route> routes) {
+        return config.tls() instanceof StandbyConfig.Tls tls
+                ? new NodeNetwork.Settings(routes, tls.keys(), tls.trust())
+                : new NodeNetwork.Settings(routes, null, null);
+    }
+
+    /** Returns the age of the newest copy that a standby has reported to this process. */
+    public OptionalLong recoveryPointAgeMillis() {
+        long point = recoveryPointMillis.get();
+        return point == 0 ? OptionalLong.empty() : OptionalLong.of(Math.max(0, System.currentTimeMillis() - point));
+    }
+
+    /** Waits for the caller's turn, and postpones the next one by the cost. */
+    private static void pace(AtomicLong nextNanos, long costNanos) throws InterruptedIOException {
+        long now = System.nanoTime();
+        long turn = nextNanos.updateAndGet(next -> (next - now > 0 ? next : now) + costNanos) - costNanos;
+        try {
+            TimeUnit.NANOSECONDS.sleep(turn - now);
+        } catch (InterruptedException e) {
+            Thread.currentThread().interrupt();
+            throw new InterruptedIOException();
+        }
+    }
+
+    private void paceBytes(long bytes) throws InterruptedIOException {
+        pace(nextReadNanos, TimeUnit.SECONDS.toNanos(Math.max(bytes, MIN_READ_COST)) / bytesPerSecond);
+    }
+
+    @Override
+    public void close() {
+        network.close();
+    }
+
+    private final class Session implements NodeHandler {
+        private @Nullable SnapshotSource files;
+
+        @Override
+        public byte[] handle(NodeRequest type, byte[] payload) throws IOException {
+            if (type == NodeRequest.OPEN_SNAPSHOT) {
+                close();
+                pace(nextOpenNanos, OPEN_NANOS);
+                return open(SiteSnapshot.Request.decode(payload));
+            }
+            paceBytes(0);
+            if (type != NodeRequest.READ_SNAPSHOT) {
+                throw new ProtocolException("the standby port serves only snapshots");
+            }
+            SnapshotRead read = SnapshotRead.decode(payload);
+            if (read.length() > MIN_READ_COST) {
+                paceBytes(read.length() - MIN_READ_COST);
+            }
+            return read.from(files);
+        }
+
+        private byte[] open(SiteSnapshot.Request request) throws IOException {
+            Opened opened = source.open(request.end());
+            files = opened.files();
+            if (opened.snapshot().continues(request) && request.takenMillis() <= opened.snapshot().takenMillis()) {
+                recoveryPointMillis.accumulateAndGet(request.takenMillis(), Math::max);
+            }
+            paceBytes(opened.snapshot().documents().length); // they were read even if they are not sent
+            return opened.snapshot().asResponseTo(request).encode();
+        }
+
+        @Override
+        public void close() throws IOException {
+            if (files instanceof SnapshotSource open) {
+                files = null;
+                open.close();
+            }
+        }
+    }
+}

@@ -1,0 +1,27 @@
+package io.sluicemq.cli.admin;
+
+import io.sluicemq.cli.http.HttpApiClient;
+import io.sluicemq.cli.text.JsonYamlCodec;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Option;
+
+/** {@code sluicemq fence}: the first step of a planned switch to a standby. */
+@Command(name = "fence", description = "Stop serving clients, to switch to the standby without loss.", footer = {
+    "", "The broker stays fenced after a restart. Next, run 'sluicemq promote' at the standby.", "",
+    "  sluicemq fence"
+})
+public final class FenceCommand extends BrokerCommand {
+
+    @Option(names = "--lift", description = "Cancel the switch. The standby must not have been promoted.")
+    private boolean lift;
+
+    @Override
+    public Integer call() {
+        return broker.report(api -> {
+            api.post(HttpApiClient.path("fence"), JsonYamlCodec.object().put("fenced", !lift));
+            return lift
+                    ? "Lifted the fence. A cluster serves again at once, and a single broker after a restart."
+                    : "Fenced. Keep this site running, and run 'sluicemq promote' at the standby.";
+        });
+    }
+}
