@@ -926,3 +926,31 @@ federations:
     #ca-password: "change me"
     # Minimum TLS version.
     #min-version: "1.2"
+
+# If present, a [standby](../guides/disaster-recovery.md#keep-a-standby) can copy this broker.
+standby:
+  # Address on which a broker listens for its standby. Any but a loopback address requires `tls`.
+  #host: "127.0.0.1"
+  # Port on which a broker listens for its standby. It can only be read from.
+  #port: 7680
+  # Addresses from which `sluicemq standby` copies: the other site's broker, or all nodes of its cluster.
+  #sources: []
+  # Maximum bytes per second that a broker sends to all its standbys.
+  #rate: 100MiB
+  # If present, the sites communicate over mutual TLS.
+  #tls:
+    # PEM file or key store with this site's certificate, valid for both server and client authentication.
+    #certificate: node.pem
+    # PEM file with the private key. If unset, the key is in the file of `certificate`.
+    #key: server.key
+    # PEM file with the CA certificates of both sites. Every certificate that they issue can read all messages
+    # and password hashes. They must differ from those of `cluster.tls`.
+    #ca: clients.pem
+    # Password of the key store in `certificate`.
+    #store-password: "change me"
+    # Password of an encrypted key. If unset, `store-password`.
+    #key-password: "change me"
+    # Entry to use if the key store has several keys.
+    #key-alias: server
+    # Password of the CA file if it is a PKCS#12 or JKS trust store.
+    #ca-password: "change me"

@@ -1,6 +1,5 @@
 package io.sluicemq.cluster;
 
-import io.sluicemq.cluster.net.SnapshotRead;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import io.sluicemq.cluster.net.NodeConnection;
@@ -8,13 +7,13 @@ import io.sluicemq.cluster.net.NodeHandler;
 import io.sluicemq.cluster.net.NodeNetwork;
 import io.sluicemq.cluster.net.NodePayload;
 import io.sluicemq.cluster.net.NodeRequest;
+import io.sluicemq.cluster.net.SnapshotRead;
 import io.sluicemq.cluster.raft.RaftMember;
 import io.sluicemq.cluster.storage.StoredMembership;
 import io.sluicemq.store.SnapshotSource;
 import java.io.DataInputStream;
 import java.io.IOException;
 import java.io.InterruptedIOException;
-import java.net.ProtocolException;
 import java.nio.ByteBuffer;
 import java.util.UUID;
 import java.util.concurrent.TimeUnit;

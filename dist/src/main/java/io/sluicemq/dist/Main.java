@@ -1,6 +1,5 @@
 package io.sluicemq.dist;
 
-import io.sluicemq.cli.admin.FenceCommand;
 import io.sluicemq.cli.HelpRenderer;
 import io.sluicemq.cli.HelpRenderer.Section;
 import io.sluicemq.cli.UsageErrorHandler;
@@ -13,6 +12,7 @@ import io.sluicemq.cli.admin.DeclareCommand;
 import io.sluicemq.cli.admin.DeleteCommand;
 import io.sluicemq.cli.admin.DescribeCommand;
 import io.sluicemq.cli.admin.ExportMessagesCommand;
+import io.sluicemq.cli.admin.FenceCommand;
 import io.sluicemq.cli.admin.ImportMessagesCommand;
 import io.sluicemq.cli.admin.LinkCommand;
 import io.sluicemq.cli.admin.ListResourcesCommand;

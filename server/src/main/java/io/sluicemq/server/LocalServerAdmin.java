@@ -1,6 +1,5 @@
 package io.sluicemq.server;
 
-import io.sluicemq.api.admin.StandbyView;
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.Callback;
 import io.sluicemq.api.admin.AdminCaller;
@@ -16,6 +15,7 @@ import io.sluicemq.api.admin.ServerAdmin;
 import io.sluicemq.api.admin.ServerAdmin.ListenerView;
 import io.sluicemq.api.admin.ServerAdmin.ReloadView;
 import io.sluicemq.api.admin.ServerMetricsSnapshot;
+import io.sluicemq.api.admin.StandbyView;
 import io.sluicemq.api.admin.StorageWarning;
 import io.sluicemq.api.admin.VirtualHostMetadata;
 import io.sluicemq.api.auth.Authenticator;

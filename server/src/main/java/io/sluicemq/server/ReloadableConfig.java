@@ -1,6 +1,5 @@
 package io.sluicemq.server;
 
-import io.sluicemq.server.config.StandbyConfig;
 import io.sluicemq.api.link.LinkConfig;
 import io.sluicemq.api.link.LinkTlsConfig;
 import io.sluicemq.base.ImmutableCopy;
@@ -18,6 +17,7 @@ import io.sluicemq.server.config.LinkConfigReader;
 import io.sluicemq.server.config.ServerConfig;
 import io.sluicemq.server.config.ServerConfigKeys;
 import io.sluicemq.server.config.ShardsConfig;
+import io.sluicemq.server.config.StandbyConfig;
 import io.sluicemq.server.config.format.ConfigException;
 import io.sluicemq.server.config.format.RequiredOptionValidator;
 import io.sluicemq.server.config.format.YamlConfigReader;

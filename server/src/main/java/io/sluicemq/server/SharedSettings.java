@@ -1,6 +1,5 @@
 package io.sluicemq.server;
 
-import io.sluicemq.server.data.DataDirectory;
 import io.sluicemq.api.admin.LinkParameter;
 import io.sluicemq.api.admin.PolicyDefinition;
 import io.sluicemq.api.admin.ProvisioningAdmin.SettingDefinitions;
@@ -29,6 +28,7 @@ import io.sluicemq.server.config.format.ConfigException;
 import io.sluicemq.server.config.stored.SettingOverrides;
 import io.sluicemq.server.config.stored.SharedConfiguration;
 import io.sluicemq.server.config.stored.StoredSettings;
+import io.sluicemq.server.data.DataDirectory;
 import io.sluicemq.server.users.UsersFile;
 import io.sluicemq.server.users.UsersFileContents;
 import io.sluicemq.shard.ShardNode;

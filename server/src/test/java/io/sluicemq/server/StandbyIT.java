@@ -126,7 +126,8 @@ class StandbyIT {
             channel.queueDeclare("orders", true, false, false, null);
             channel.confirmSelect();
             for (int i = 0; i < count; i++) {
-                channel.basicPublish("", "orders", MessageProperties.PERSISTENT_BASIC, "x".repeat(30_000).getBytes(UTF_8));
+                channel.basicPublish("", "orders", MessageProperties.PERSISTENT_BASIC,
+                        "x".repeat(30_000).getBytes(UTF_8));
             }
             channel.waitForConfirmsOrDie(TIMEOUT.toMillis());
             return channel.queueDeclarePassive("orders").getMessageCount();

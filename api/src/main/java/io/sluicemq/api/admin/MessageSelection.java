@@ -20,7 +20,8 @@ public record MessageSelection(
     public static final MessageSelection ALL = matching("");
 
     public static MessageSelection matching(String selector) {
-        return new MessageSelection(selector, Set.of(), EnumSet.allOf(MessageState.class), _ -> true, Long.MAX_VALUE, 0);
+        return new MessageSelection(selector, Set.of(), EnumSet.allOf(MessageState.class), _ -> true, Long.MAX_VALUE,
+                0);
     }
 
     public MessageSelection withIds(Set<String> chosen) {

@@ -131,7 +131,8 @@ public final class NodeNetwork implements AutoCloseable {
         } catch (IOException e) {
             throw cannotListen(new InetSocketAddress(host, port), e);
         }
-        acceptors.add(Thread.ofPlatform().daemon().name("cluster-acceptor").start(() -> accept(listener, handlers, limits)));
+        acceptors.add(
+                Thread.ofPlatform().daemon().name("cluster-acceptor").start(() -> accept(listener, handlers, limits)));
         return listener.getLocalPort();
     }
 

@@ -44,7 +44,8 @@ final class BrokerMetrics {
 
     static final List<MetricDefinition> ALL = Stream.of(
             counters(), broker(), messages(), producers(), memory(), clients(), loops(), journal(), queues(),
-            addresses(), policies(), ResourceMetrics.ALL, LinkMetrics.ALL, ClusterMetrics.ALL, ClusterMetrics.STANDBY).flatMap(List::stream)
+            addresses(), policies(), ResourceMetrics.ALL, LinkMetrics.ALL, ClusterMetrics.ALL, ClusterMetrics.STANDBY)
+            .flatMap(List::stream)
             .toList();
 
     private BrokerMetrics() {}

@@ -1,12 +1,12 @@
 package io.sluicemq.management.metrics;
 
-import io.sluicemq.api.admin.StandbyView;
 import static io.sluicemq.management.metrics.MetricDefinition.counter;
 import static io.sluicemq.management.metrics.MetricDefinition.gauge;
 import static io.sluicemq.management.metrics.MetricDefinition.histogram;
 
 import io.sluicemq.api.admin.ClusterStatus;
 import io.sluicemq.api.admin.ClusterStatus.NodeState;
+import io.sluicemq.api.admin.StandbyView;
 import java.util.EnumSet;
 import java.util.List;
 import java.util.Set;

@@ -43,7 +43,8 @@ public record StandbyConfig(HostPort address, List<HostPort> sources, long bytes
             .defaultsTo("127.0.0.1");
 
     private static final Option<Integer> PORT =
-            Option.of("port", OptionType.INT, "Port on which a broker listens for its standby. It can only be read from.")
+            Option.of("port", OptionType.INT,
+                    "Port on which a broker listens for its standby. It can only be read from.")
                     .between(1, 65535).defaultsTo(7680);
 
     private static final Option<List<String>> SOURCES = Option.of("sources",
@@ -104,7 +105,8 @@ public record StandbyConfig(HostPort address, List<HostPort> sources, long bytes
         }
         Tls tls = section.has(TLS) ? readTls(section.section(TLS), problems) : null;
         if (tls != null && cluster != null && cluster.clientTls().trusted().stream().anyMatch(
-                ca -> tls.files.trusted().contains(ca) || tls.files.chain().stream().anyMatch(each -> issued(ca, each)))) {
+                ca -> tls.files.trusted().contains(ca)
+                        || tls.files.chain().stream().anyMatch(each -> issued(ca, each)))) {
             problems.add(problem(section.section(TLS).location(CA), "standby.tls.ca",
                     "overlaps with cluster.tls.ca: expected another CA, so that a standby cannot act as a node"));
         }

@@ -1,6 +1,5 @@
 package io.sluicemq.server.data;
 
-import java.nio.charset.StandardCharsets;
 import io.sluicemq.base.FileErrorFormatter;
 import io.sluicemq.broker.engine.Features;
 import io.sluicemq.broker.recovery.RepairPlan;
@@ -13,6 +12,7 @@ import java.io.IOException;
 import java.io.PrintWriter;
 import java.io.StringWriter;
 import java.io.Writer;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;

@@ -152,7 +152,9 @@ public final class Standby implements AutoCloseable {
     }
 
     private static String describe(IOException e) {
-        return e instanceof StandbyRefusedException ? Objects.requireNonNull(e.getMessage()) : FileErrorFormatter.describe(e);
+        return e instanceof StandbyRefusedException
+                ? Objects.requireNonNull(e.getMessage())
+                : FileErrorFormatter.describe(e);
     }
 
     /** Tries each source, and the current one twice, until one succeeds. Returns the pause before the next round. */

@@ -403,7 +403,7 @@ class ServerConfigTest {
                         "1:1: unknown key 'plugins': expected one of data, storage, listeners, http, virtual-hosts, users, groups, users-file,"
                                 + " oauth2, ldap, anonymous-login, io-threads, max-read-delay, limits, amqp10, stomp, mqtt,"
                                 + " websocket-origins, auto-create-queues, declarations, address-settings, topics,"
-                                + " subscribers, diverts, virtual-topics, virtual-host-limits, bridges, federations, cluster, shards"),
+                                + " subscribers, diverts, virtual-topics, virtual-host-limits, bridges, federations, cluster, shards, standby"),
                 wrong(
                         "listeners: {amqp: {ssl: true}}",
                         "1:20: unknown key 'ssl' in listeners.amqp: expected one of host, port, tls,"

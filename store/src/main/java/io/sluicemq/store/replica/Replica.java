@@ -1,18 +1,18 @@
 package io.sluicemq.store.replica;
 
-import java.util.Arrays;
-import io.sluicemq.store.SnapshotSource;
 import io.sluicemq.base.Histogram;
 import io.sluicemq.base.HistogramData;
 import io.sluicemq.base.ImmutableCopy;
 import io.sluicemq.store.JournalFiles;
 import io.sluicemq.store.JournalWorkerScheduler;
+import io.sluicemq.store.SnapshotSource;
 import io.sluicemq.store.disk.Disk;
 import java.io.Closeable;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;

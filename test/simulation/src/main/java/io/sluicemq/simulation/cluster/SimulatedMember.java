@@ -1,12 +1,12 @@
 package io.sluicemq.simulation.cluster;
 
 import io.sluicemq.store.CorruptJournalException;
+import io.sluicemq.store.SnapshotSource;
 import io.sluicemq.store.disk.Disk;
 import io.sluicemq.store.replica.Epoch;
 import io.sluicemq.store.replica.LogPosition;
 import io.sluicemq.store.replica.Replica;
 import io.sluicemq.store.replica.ReplicaListener;
-import io.sluicemq.store.SnapshotSource;
 import io.sluicemq.store.sim.RecyclingJournal;
 import io.sluicemq.store.sim.SimulatedDisk;
 import io.sluicemq.store.sim.SimulatedFaultException;
