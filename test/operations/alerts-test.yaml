@@ -399,3 +399,12 @@ tests:
       - expr: count by (alertname) (ALERTS{alertstate="firing"})
         eval_time: 20m
         exp_samples: [{labels: '{alertname="SluiceMQTargetsMissing"}', value: 1}]
+  - name: StandbyBehind
+    interval: 1m
+    input_series:
+      - {series: sluicemq_standby_recovery_point_age_seconds, values: 1+0x10 61+60x10}
+    promql_expr_test:
+      - {expr: 'ALERTS{alertname="SluiceMQStandbyBehind"}', eval_time: 10m, exp_samples: []}
+      - expr: count by (alertname) (ALERTS{alertname="SluiceMQStandbyBehind",alertstate="firing"})
+        eval_time: 15m
+        exp_samples: [{labels: '{alertname="SluiceMQStandbyBehind"}', value: 1}]

@@ -386,3 +386,11 @@ groups:
         annotations:
           summary: "The leader of {{ $labels.instance }} keeps changing"
           runbook: docs/guides/runbook.md#sluicemqclusterfrequentelections
+      - alert: SluiceMQStandbyBehind
+        expr: sluicemq_standby_recovery_point_age_seconds > 60
+        for: 2m
+        labels:
+          severity: warning
+        annotations:
+          summary: "The standby's copy is more than a minute old, according to {{ $labels.instance }}"
+          runbook: docs/guides/runbook.md#sluicemqstandbybehind

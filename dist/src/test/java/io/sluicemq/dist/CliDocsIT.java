@@ -37,7 +37,7 @@ class CliDocsIT {
             Set.of("serve", "reload", "cluster", "shard", "backup", "journal", "config", "aot-cache", "bench", "user",
                     "group",
                     "auth", "help",
-                    "version", "context", "import", "demo");
+                    "version", "context", "import", "demo", "standby", "fence", "promote", "export-unreplicated");
 
     private static final String FUNCTION = """
             sluicemq() {

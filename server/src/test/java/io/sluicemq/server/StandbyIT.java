@@ -12,11 +12,13 @@ import com.rabbitmq.client.MessageProperties;
 import io.sluicemq.management.AdminSocketClient;
 import io.sluicemq.management.http.route.ApiJson;
 import io.sluicemq.server.StandbyProcess.Consent;
+import io.sluicemq.testkit.TestCertificates;
 import java.io.PrintWriter;
 import java.net.ServerSocket;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import org.junit.jupiter.api.Tag;
@@ -81,15 +83,61 @@ class StandbyIT {
         assertThat(segment).hasBinaryContent(bytes);
     }
 
+    @Test
+    void shouldFollowAClusterOverTlsAndSwitchFromIt() throws Exception {
+        TestCertificates certificates = TestCertificates.in(directory);
+        String tls = "tls: {certificate: '%s', key: '%s', ca: '%s'}"
+                .formatted(certificates.certificate("server"), certificates.key("server"),
+                        certificates.certificate("ca"));
+        List<ServerSocket> reserved = new ArrayList<>();
+        while (reserved.size() < 9) {
+            reserved.add(new ServerSocket(0));
+        }
+        Object[] ports = reserved.stream().map(ServerSocket::getLocalPort).toArray();
+        String node = "{host: 127.0.0.1, port: %d, transfer-port: %d, forward-port: %d}";
+        String nodes = ("nodes: {x: " + node + ", y: " + node + "}").formatted(ports);
+        configure("x", "standby: {port: %d, %s}\ncluster: {node: x, election-timeout: 3s, %s}".formatted(ports[6], tls,
+                nodes));
+        configure("y", "standby: {port: %d, %s}\ncluster: {node: y, election-timeout: 3s, %s}".formatted(ports[7], tls,
+                nodes));
+        configure("b", "standby: {port: %d, %s, sources: ['127.0.0.1:%d', '127.0.0.1:%d']}"
+                .formatted(ports[8], tls, ports[6], ports[7]));
+        for (ServerSocket socket : reserved) {
+            socket.close();
+        }
+        try (SluiceMQ x = serve("x"); SluiceMQ y = serve("y"); StandbyProcess b = standby("b")) {
+            x.cluster().orElseThrow().init();
+            awaitCopy(b);
+            publish(x, 40);
+            x.cluster().orElseThrow().transfer("y");
+            awaitCopy(b);
+            await().atMost(TIMEOUT).ignoreExceptions().until(() -> publish(y, 0) == 40);
+            publish(y, 2);
+            assertThat(AdminSocketClient.request(data("y"), "POST", "/api/fence", ApiJson.object()).status())
+                    .isEqualTo(200);
+            await().atMost(TIMEOUT).until(() -> b.standby().status().orElseThrow().isFinal());
+            await().atMost(TIMEOUT).until(
+                    () -> AdminSocketClient.request(data("x"), "GET", "/health/ready", null).status() == 503);
+            assertThat(promote("b", Consent.LOSSLESS)).isZero();
+        }
+        try (SluiceMQ b = serve("b")) {
+            assertThat(publish(b, 0)).isEqualTo(42);
+        }
+    }
+
     private void configure(String site, int port, int source) throws Exception {
+        configure(site, "standby: {port: %d, sources: ['127.0.0.1:%d']}".formatted(port, source));
+    }
+
+    private void configure(String site, String keys) throws Exception {
         Files.writeString(directory.resolve(site + ".yaml"), """
                 data: '%s'
                 io-threads: 1
                 listeners: {amqp: {port: 0}}
                 http: {enabled: false}
                 storage: {segment-size: 1MiB}
-                standby: {port: %d, sources: ['127.0.0.1:%d']}
-                """.formatted(data(site), port, source));
+                %s
+                """.formatted(data(site), keys));
     }
 
     private Path data(String site) {
