@@ -17,6 +17,12 @@ public interface Cluster extends ClusterAdmin, AutoCloseable {
      */
     byte[] callLeader(byte[] request, Duration timeout) throws IOException;
 
+    /**
+     * Returns whether every member is known to recover the transient messages that a handover saves. An older release
+     * would lose track of those that compaction moves.
+     */
+    boolean canSaveTransientMessages();
+
     /** Ends the current epoch and hands leadership to another member, if there is one. */
     void stepDown(String reason);
 

@@ -62,6 +62,11 @@ record NodeReport(
         return incarnation == 0;
     }
 
+    /** Returns whether the node recovers the transient messages that a handover has saved. Both came in one release. */
+    boolean readsSavedMessages() {
+        return uptimeMillis != Long.MAX_VALUE;
+    }
+
     /** Returns whether the node runs on a data directory without a journal or a membership. */
     boolean isEmpty() {
         return state == NodeState.UNJOINED && joinable && clusterId.isEmpty();

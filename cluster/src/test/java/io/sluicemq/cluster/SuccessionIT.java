@@ -76,5 +76,6 @@ class SuccessionIT {
         a.cluster.close();
 
         assertThat(nodes.leader()).isSameAs(b);
+        LocalNodes.await("the reports of all members", c.cluster::canSaveTransientMessages);
     }
 }

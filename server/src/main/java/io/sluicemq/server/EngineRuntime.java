@@ -359,11 +359,18 @@ final class EngineRuntime {
                 "Connections still open after the shutdown timeout; closing them forcibly");
     }
 
-    /** Lets the next leader recover the transient messages of durable queues. {@link #checkpoint} must follow. */
-    void saveTransientMessages() {
-        awaitOrLog(SAVE_LIMIT.multipliedBy(2), guard(engine().saveTransientMessages(SAVE_LIMIT)).thenAccept(lost -> {
+    /**
+     * Lets the next leader recover the transient messages of durable queues. {@link #checkpoint} must follow.
+     *
+     * @param allowed false to log only their number
+     */
+    void saveTransientMessages(boolean allowed) {
+        CompletableFuture<Long> unsaved =
+                allowed ? engine().saveTransientMessages(SAVE_LIMIT) : engine().countTransientMessages();
+        awaitOrLog(SAVE_LIMIT.multipliedBy(2), guard(unsaved).thenAccept(lost -> {
             if (lost > 0) {
-                LogEvent.TRANSIENT_MESSAGES_LOST.log(LOG, "The handover discards {} transient messages", lost);
+                LogEvent.TRANSIENT_MESSAGES_LOST.log(LOG, "The handover discards {} transient messages{}", lost,
+                        allowed ? "" : ", because a member runs an older release or has never responded");
             }
         }), LogEvent.TRANSIENT_MESSAGES_LOST, "The handover may discard transient messages");
     }

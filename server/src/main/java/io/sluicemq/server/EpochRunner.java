@@ -134,7 +134,7 @@ final class EpochRunner {
             engine.drainLinks();
             closeConnections(finished.join(), EngineRuntime.FORCE_CLOSE_TIMEOUT);
             runtime.saveActivity();
-            engine.saveTransientMessages();
+            engine.saveTransientMessages(cluster.canSaveTransientMessages());
             engine.checkpoint();
         } else {
             if (cluster.status().leader() == null) {

@@ -10,6 +10,7 @@ import io.sluicemq.base.LoopTimeScheduler.Meter;
 import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.atomic.AtomicInteger;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -26,6 +27,7 @@ public final class ListenerService {
     private final ListenerOptions options;
     private final boolean relayed;
     private final ListenerConnectionRegistry connections;
+    private final AtomicInteger saturatedTrunks = new AtomicInteger();
     /** Confined to the accepting loop. */
     private int next;
 
@@ -52,6 +54,11 @@ public final class ListenerService {
                 connection.abort();
             }
         });
+    }
+
+    /** Returns whether a relayed client waits for the {@link SocketBudget}. */
+    boolean hasWaitingStreams() {
+        return saturatedTrunks.get() > 0;
     }
 
     boolean isRelayed() {
@@ -104,7 +111,8 @@ public final class ListenerService {
 
     private RelayTrunk newTrunk(NettyConnection socket, NettyLoop loop) {
         return new RelayTrunk(socket, loop, loops.budget(), new RelayStreamAcceptor(loop, loops.budget(),
-                socket.origin().host(), options.backlog(), (stream, account) -> accept(stream, account, null, loop)));
+                socket.origin().host(), options.backlog(), saturatedTrunks,
+                (stream, account) -> accept(stream, account, null, loop)));
     }
 
     private static final class MeteredProxyDecoder extends HAProxyMessageDecoder {

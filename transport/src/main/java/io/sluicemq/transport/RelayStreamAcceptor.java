@@ -6,6 +6,7 @@ import io.sluicemq.base.resource.ConnectionTable;
 import java.util.LinkedHashSet;
 import java.util.SequencedSet;
 import java.util.concurrent.RejectedExecutionException;
+import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.BiConsumer;
 import java.util.function.Consumer;
 
@@ -21,17 +22,21 @@ final class RelayStreamAcceptor implements Consumer<RelayStream> {
     private final SequencedSet<RelayStream> waiting = new LinkedHashSet<>();
     private final Runnable onAvailable = this::admitLater;
     private final OneShotTimer retry;
+    private final AtomicInteger saturatedTrunks;
+    private boolean saturated;
 
     /**
      * @param source the address of the follower
      * @param backlog the number of streams that may wait; further ones are closed
+     * @param saturatedTrunks includes this trunk while one of its streams waits
      */
-    RelayStreamAcceptor(NettyLoop loop, SocketBudget budget, String source, int backlog,
+    RelayStreamAcceptor(NettyLoop loop, SocketBudget budget, String source, int backlog, AtomicInteger saturatedTrunks,
             BiConsumer<RelayStream, SocketAccount> service) {
         this.loop = loop;
         this.budget = budget;
         this.source = source;
         this.backlog = backlog;
+        this.saturatedTrunks = saturatedTrunks;
         this.service = service;
         this.retry = new OneShotTimer(loop);
     }
@@ -54,8 +59,12 @@ final class RelayStreamAcceptor implements Consumer<RelayStream> {
                 service.accept(waiting.removeFirst(), account);
             } else {
                 retry.start(ConnectionTable.RETRY_NANOS, this::admitWaiting);
-                return;
+                break;
             }
+        }
+        if (saturated == waiting.isEmpty()) {
+            saturated = !saturated;
+            saturatedTrunks.addAndGet(saturated ? 1 : -1);
         }
     }
 

@@ -230,8 +230,9 @@ public final class TcpListener {
     }
 
     /** Returns whether a limit makes new connections wait or fail. */
-    public boolean isSaturated() {
-        return waitsForBudget || counters().open() >= options.maxConnections();
+    public synchronized boolean isSaturated() {
+        return waitsForBudget || services.stream().anyMatch(ListenerService::hasWaitingStreams)
+                || counters().open() >= options.maxConnections();
     }
 
     /** Closes the port. Open connections are not affected. */

@@ -14,6 +14,7 @@ import io.sluicemq.api.link.LinkUrl;
 import io.sluicemq.api.transport.Protocol;
 import io.sluicemq.api.transport.TransportConnection;
 import io.sluicemq.base.TaskFailureHandler;
+import io.sluicemq.base.resource.ResourceRegistry;
 import java.io.IOException;
 import java.net.ConnectException;
 import java.net.InetAddress;
@@ -244,6 +245,32 @@ class ClientRelayIT {
             }
             node.getOutputStream().write(ByteBufUtil.getBytes(bytes));
             await().atMost(Duration.ofSeconds(30)).until(() -> leader.counters().open() == 0);
+        }
+    }
+
+    /** A follower would otherwise take the missing responses for a broken network, and close all of its clients. */
+    @Test
+    void shouldReportSaturationWhileAStreamWaitsForTheBudget() throws Exception {
+        var oneClient = new SocketBudget.Limits(17, false, 100, 1L << 30, 1L << 30);
+        var peer = new Authenticator.Peer("192.0.2.1:1", false, null, ClientPolicy.DEFAULT.login());
+        ByteBuf header = Unpooled.buffer();
+        new RelayHeader("trunk 1", peer, new TransportConnection.EntryPoint("b", false), 7, false).write(header);
+        try (var limited = new NettyLoopGroup(1, SocketIoBackend.preferred(), failures, Duration.ZERO,
+                new SocketBudget(oneClient, new ResourceRegistry()))) {
+            TcpListener leader = TcpListener.bind(limited, ListenerOptions.of(HOST, 0));
+            leader.route(leader.newService(limited, List.of(StubProtocol.echo()), true));
+            try (Socket node = new Socket(HOST, leader.address().getPort())) {
+                node.setSoTimeout(30_000);
+                node.getOutputStream().write(ByteBufUtil.getBytes(header));
+                assertThat(node.getInputStream().read()).isEqualTo(RelayHeader.TRUNK_ACCEPTED);
+                assertThat(leader.isSaturated()).isFalse();
+
+                node.getOutputStream().write(frame(RelayTrunk.OPEN, 1, 0));
+                await().atMost(Duration.ofSeconds(30)).until(leader::isSaturated);
+
+                node.getOutputStream().write(frame(RelayTrunk.CLOSE, 1, 0));
+                await().atMost(Duration.ofSeconds(30)).until(() -> !leader.isSaturated());
+            }
         }
     }
 

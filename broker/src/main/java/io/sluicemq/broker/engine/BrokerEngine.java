@@ -401,7 +401,8 @@ public final class BrokerEngine implements LinkBroker {
      * Makes the transient messages of durable queues survive the {@link #finalCheckpoint}, which must follow. All sessions
      * must be closed first.
      *
-     * @return completes with the number of messages that were not saved within the limit, or found no disk space
+     * @return completes with the number of messages that were not saved within the limit, found no disk space, or
+     *     wait in a prepared transaction or as dead letters
      */
     public CompletableFuture<Long> saveTransientMessages(Duration limit) {
         return BatchedLoopQuery.<Long>start(homeLoop(),
@@ -411,6 +412,14 @@ public final class BrokerEngine implements LinkBroker {
                                 queue -> queue.persistence().saveTransient(deadline))))
                 .thenCompose(parts -> BatchedLoopQuery.all(parts.stream())
                         .thenApply(_ -> parts.stream().mapToLong(CompletableFuture::resultNow).sum()));
+    }
+
+    /** Counts the transient messages of durable queues that a checkpoint omits. */
+    public CompletableFuture<Long> countTransientMessages() {
+        return BatchedLoopQuery.concat(contexts,
+                context -> BatchedLoopQuery.queryAll(context.loop(), context.queues()::all, QUEUES_PER_SAVE,
+                        queue -> queue.persistence().countTransient()))
+                .thenApply(counts -> counts.stream().mapToLong(Long::longValue).sum());
     }
 
     @Override

@@ -146,7 +146,7 @@ public final class PreparedMessages {
 
     private void encode(long branch, Hold hold, Consumer<? super XaRecord.Held> out) {
         List<XaRecord.Send> sends = hold.sends.stream()
-                .filter(send -> send.location() >= 0 && !PagedIndex.isTransient(send.location()))
+                .filter(PreparedMessages::isJournaled)
                 .map(PreparedSend::toRecord)
                 .toList();
         List<Long> positions =
@@ -155,6 +155,16 @@ public final class PreparedMessages {
             int to = from + ENTRIES_PER_RECORD;
             out.accept(new XaRecord.Held(branch, queue.id(), slice(sends, from, to), slice(positions, from, to)));
         }
+    }
+
+    private static boolean isJournaled(PreparedSend send) {
+        return send.location() >= 0 && !PagedIndex.isTransient(send.location());
+    }
+
+    /** Returns the number of sends that checkpoints omit. */
+    long transientMessages() {
+        return byBranch.values().stream().flatMap(List::stream).flatMap(hold -> hold.sends.stream())
+                .filter(send -> !isJournaled(send)).count();
     }
 
     /** Returns a view of the items that the list has in a range. */

@@ -150,9 +150,19 @@ public final class QueuePersistence {
      */
     public CompletableFuture<Long> saveTransient(long deadlineNanos) {
         queue.loop().assertCurrent();
-        return queue.durable() && !queue.facade().journals(false)
+        return omitsTransient()
                 ? TransientMessageSaver.start(queue, deadlineNanos)
                 : CompletableFuture.completedFuture(0L);
+    }
+
+    /** Returns the number of messages that {@link #saveTransient} would find. */
+    public long countTransient() {
+        queue.loop().assertCurrent();
+        return omitsTransient() ? TransientMessageSaver.count(queue) : 0;
+    }
+
+    private boolean omitsTransient() {
+        return queue.durable() && !queue.facade().journals(false);
     }
 
     /** Returns the state to checkpoint; null if the queue has nothing to recover. */

@@ -42,6 +42,10 @@ final class TransientMessageSaver {
         return saver.result;
     }
 
+    static long count(QueueCoordinator queue) {
+        return new TransientMessageSaver(queue).countUnsaved();
+    }
+
     private void step() {
         if (result.isDone()) {
             return;
@@ -157,7 +161,8 @@ final class TransientMessageSaver {
         if (queue.isRemoved()) {
             return 0;
         }
-        long[] count = {queue.scheduled().transientMessages()};
+        long[] count = {queue.scheduled().transientMessages() + queue.dequeue().deadLetterBacklog().transientMessages()
+                + (queue.prepared() instanceof PreparedMessages prepared ? prepared.transientMessages() : 0)};
         forEachUnsavedEntry(_ -> count[0]++);
         for (int level = 0; level < queue.ready().levels(); level++) {
             count[0] += queue.ready().findPaged(level) instanceof PagedIndex index ? index.transientEntries() : 0;

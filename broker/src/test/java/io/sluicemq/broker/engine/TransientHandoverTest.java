@@ -80,6 +80,7 @@ class TransientHandoverTest {
         publish(600, TransientHandoverTest::mixed);
         assertThat(broker.indexBlocks() > 0).isEqualTo(memoryBytes < 1 << 20);
         client.gets("q");
+        assertThat(broker.await(broker.engine.countTransientMessages())).isEqualTo(480);
 
         handOver();
 

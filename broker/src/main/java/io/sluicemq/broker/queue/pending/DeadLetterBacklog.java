@@ -129,6 +129,12 @@ public final class DeadLetterBacklog {
         return all;
     }
 
+    /** Returns the number of waiting and blocked dead letters that checkpoints omit. */
+    public long transientMessages() {
+        return waiting.stream().filter(each -> each.location < 0 || PagedIndex.isTransient(each.location)).count()
+                + queue.deadLetters().blockedMessages().stream().filter(message -> !message.durable()).count();
+    }
+
     private long freeBytes() {
         return queue.memory().maxResidentBytes() - queue.deadLetters().blockedDeadLetterBytes();
     }
