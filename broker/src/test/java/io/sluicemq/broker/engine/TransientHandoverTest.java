@@ -14,11 +14,13 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.function.IntFunction;
 import java.util.stream.IntStream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** The transient messages of durable queues in a planned handover, and the pace at which they are paged out. */
+@Tag("full")
 class TransientHandoverTest {
 
     private static final Duration LIMIT = Duration.ofSeconds(2);
