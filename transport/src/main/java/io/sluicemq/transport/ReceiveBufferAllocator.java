@@ -5,10 +5,11 @@ import io.netty.buffer.ByteBufAllocator;
 import io.netty.channel.Channel;
 import io.netty.channel.DefaultMaxMessagesRecvByteBufAllocator;
 import io.netty.channel.RecvByteBufAllocator;
+import io.sluicemq.api.transport.ProtocolEngine;
 import java.util.function.IntSupplier;
 
 /**
- * Allocates receive buffers of 2 to 64 KiB, adapting to traffic, and limits reads per iteration for fairness. Each
+ * Allocates receive buffers of 2 to 192 KiB, adapting to traffic, and limits reads per iteration for fairness. Each
  * buffer has {@link #HEADROOM} free bytes at the front, so a preceding partial frame can be prepended without moving
  * the new data. Each connection has its own allocator.
  */
@@ -17,10 +18,10 @@ final class ReceiveBufferAllocator extends DefaultMaxMessagesRecvByteBufAllocato
     static final int HEADROOM = 4096;
 
     private static final int MIN_BYTES = 2048;
-    private static final int MAX_BYTES = 64 * 1024;
+    private static final int MAX_BYTES = ProtocolEngine.MAX_READ_BYTES;
     private static final int MAX_READS_PER_ITERATION = 4;
 
-    private IntSupplier limit = () -> MAX_BYTES;
+    private IntSupplier limit = () -> ProtocolEngine.READ_BYTES;
 
     ReceiveBufferAllocator() {
         super(MAX_READS_PER_ITERATION);

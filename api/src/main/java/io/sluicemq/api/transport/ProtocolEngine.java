@@ -7,6 +7,12 @@ import io.sluicemq.base.LoopOwned;
 @LoopOwned
 public interface ProtocolEngine {
 
+    /** The size of an ordinary read. */
+    int READ_BYTES = 64 << 10;
+
+    /** The upper limit of {@link #maxReadBytes}. */
+    int MAX_READ_BYTES = 192 << 10;
+
     /**
      * Consumes complete frames from {@code in}, which must not be retained. A partial frame is passed again when more
      * bytes arrive. Frames left after {@link TransportConnection#pauseReading} are passed again after {@link TransportConnection#resumeReading}.
@@ -15,7 +21,7 @@ public interface ProtocolEngine {
 
     /** Returns the most bytes that the transport should read from the socket before the next {@link #input}. */
     default int maxReadBytes() {
-        return Integer.MAX_VALUE;
+        return READ_BYTES;
     }
 
     /** Returns the memory of input that a layer below the protocol has consumed and still holds, for the socket to charge. */

@@ -2,6 +2,7 @@ package io.sluicemq.protocol.amqp091;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.sluicemq.api.transport.ProtocolEngine;
 import io.sluicemq.api.Callback;
 import io.sluicemq.api.admin.Counter;
 import io.sluicemq.api.auth.UserAccess;
@@ -66,6 +67,23 @@ class ChannelPublishHandlerTest {
         peer.send(new byte[] {frames[frames.length - 1]});
 
         assertThat(StubBrokerSession.text(published())).isEqualTo(body);
+    }
+
+    @Test
+    void shouldReadMoreAtOnceOnlyWhileAnUploadGoesToTheJournal() {
+        byte[] small = RawFrames.message(1, "ex", "key", new byte[60_000], 4096);
+        byte[] large = RawFrames.message(1, "ex", "key", new byte[200_000], 4096);
+
+        assertThat(readBytesAfter(small)).isEqualTo(ProtocolEngine.READ_BYTES);
+        assertThat(readBytesAfter(Arrays.copyOf(large, 60_000))).isEqualTo(ProtocolEngine.MAX_READ_BYTES);
+        broker.maxReadBytes = 100_000;
+        assertThat(readBytesAfter(Arrays.copyOfRange(large, 60_000, large.length))).as("the permit").isEqualTo(100_000);
+        assertThat(readBytesAfter(small)).isEqualTo(ProtocolEngine.READ_BYTES);
+    }
+
+    private int readBytesAfter(byte[] input) {
+        peer.send(input);
+        return peer.loop.call(peer.session::maxReadBytes);
     }
 
     @Test

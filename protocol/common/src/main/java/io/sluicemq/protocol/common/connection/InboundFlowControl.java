@@ -6,6 +6,7 @@ import io.sluicemq.api.producer.WaitReason;
 import io.sluicemq.api.session.Permit;
 import io.sluicemq.api.topology.Destination;
 import io.sluicemq.api.topology.PublishDestination;
+import io.sluicemq.api.transport.ProtocolEngine;
 import io.sluicemq.base.LoopOwned;
 import java.util.LinkedHashSet;
 import java.util.List;
@@ -20,7 +21,6 @@ public final class InboundFlowControl {
     /** The limit on the parts of incomplete messages that cannot go to chunks, such as their headers. */
     private static final long MAX_PARTIAL_BYTES = 16L << 20;
 
-    private static final int MAX_READ_BYTES = 64 << 10;
     /** The size of a read that no permit covers: one before the login, or one in flight when input pauses. */
     private static final int MIN_READ_BYTES = 4096;
 
@@ -37,6 +37,9 @@ public final class InboundFlowControl {
     private long partialBytes;
     private long unreadBytes;
     private int journalWaits;
+    /** The bytes of the current read that have gone to chunks. */
+    private long uploadedBytes;
+    private int readBytes = ProtocolEngine.READ_BYTES;
     private long reportedBytes;
 
     InboundFlowControl(ProtocolConnection connection, ReadPauseTracker pauses) {
@@ -94,21 +97,29 @@ public final class InboundFlowControl {
     /** Applies the budget for input after a read, of which the transport retains {@code retainedBytes}. */
     void onRead(int retainedBytes) {
         unreadBytes = retainedBytes;
+        // An upload does not stay in memory, and larger reads save system calls and chunk records.
+        readBytes = uploadedBytes > ProtocolEngine.READ_BYTES / 2 ? ProtocolEngine.MAX_READ_BYTES : ProtocolEngine.READ_BYTES;
+        uploadedBytes = 0;
         onBatchProcessed();
         if (connection.running()) {
             report().onReadProcessed();
         }
     }
 
+    /** Records a part of a body that the journal has taken without a wait. */
+    public void onUploaded(int bytes) {
+        uploadedBytes += bytes;
+    }
+
     /** Returns the size of the next read. A buffer should not be allocated further ahead of the bytes that arrive. */
     public int maxReadBytes() {
         int permitted = connection.hasSession() ? permit().readBytes() : 0;
-        return permitted == 0 ? MIN_READ_BYTES : Math.min(MAX_READ_BYTES, permitted);
+        return permitted == 0 ? MIN_READ_BYTES : Math.min(readBytes, permitted);
     }
 
     /** Returns whether a decoder should pass on the parts of an incomplete frame, which could not leave memory. */
     public boolean isMemoryShort() {
-        return connection.running() && permit().readBytes() != 0 && maxReadBytes() < MAX_READ_BYTES;
+        return connection.running() && permit().readBytes() != 0 && maxReadBytes() < ProtocolEngine.READ_BYTES;
     }
 
     /** Registers an action that moves an incomplete body to the journal when memory for input is short. */

@@ -106,7 +106,9 @@ public final class BodyAssembler {
         }
         if (writer == null) {
             in.getBytes(index, heap, receivedBytes, length);
-        } else if (!writer.write(in, index, length)) {
+        } else if (writer.write(in, index, length)) {
+            connection.inbound().onUploaded(length);
+        } else {
             setWaiting(true);
         }
         receivedBytes = needed;
