@@ -2,7 +2,6 @@ package io.sluicemq.protocol.amqp091;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.sluicemq.api.transport.ProtocolEngine;
 import io.sluicemq.api.Callback;
 import io.sluicemq.api.admin.Counter;
 import io.sluicemq.api.auth.UserAccess;
@@ -12,6 +11,7 @@ import io.sluicemq.api.producer.BlockedReason;
 import io.sluicemq.api.producer.PublishRefusal;
 import io.sluicemq.api.producer.PublishResult;
 import io.sluicemq.api.producer.UncooperativeProducerAction;
+import io.sluicemq.api.transport.ProtocolEngine;
 import io.sluicemq.base.SnapshotRef;
 import io.sluicemq.protocol.amqp091.codec.BasicProperties;
 import io.sluicemq.protocol.amqp091.codec.BasicProperty;

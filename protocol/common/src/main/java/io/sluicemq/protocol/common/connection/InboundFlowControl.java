@@ -98,7 +98,9 @@ public final class InboundFlowControl {
     void onRead(int retainedBytes) {
         unreadBytes = retainedBytes;
         // An upload does not stay in memory, and larger reads save system calls and chunk records.
-        readBytes = uploadedBytes > ProtocolEngine.READ_BYTES / 2 ? ProtocolEngine.MAX_READ_BYTES : ProtocolEngine.READ_BYTES;
+        readBytes = uploadedBytes > ProtocolEngine.READ_BYTES / 2
+                ? ProtocolEngine.MAX_READ_BYTES
+                : ProtocolEngine.READ_BYTES;
         uploadedBytes = 0;
         onBatchProcessed();
         if (connection.running()) {
