@@ -238,7 +238,7 @@ public enum LogEvent {
     INDEX_UNREADABLE(5108, Level.ERROR,
             "A block of a queue's index could not be read. The queue waits at that block and retries, so that it skips"
                     + " no message; other queues are unaffected. At most one line per 60 s per queue.",
-            "Check the disk. If the block and its mirror are corrupt, stop the broker and run `sluicemq journal repair`."),
+            "Check the disk. The broker rebuilds a corrupt block, and then logs SMQ5112 or SMQ5113."),
     SECTOR_UNREADABLE(5109, Level.ERROR,
             "A sector of a journal file keeps failing while the rest of the disk works. Its bytes count as corrupt.",
             "Take a backup and replace the disk."),
@@ -248,6 +248,14 @@ public enum LogEvent {
     INDEX_RESTORED(5111, Level.WARN,
             "A block of a queue's index was corrupt. The queue read its mirror and replaced it. No message was affected.",
             "Check the disk. The segment is kept in the `quarantine` directory."),
+    INDEX_REBUILT(5112, Level.ERROR,
+            "A block of a queue's index had no intact copy, and was rebuilt from the records of its messages."
+                    + " The line counts the messages that are corrupt too, and therefore lost.",
+            "Check the disk. The segment is kept in the `quarantine` directory."),
+    INDEX_NOT_REBUILT(5113, Level.ERROR,
+            "A block of a queue's index has no intact copy, and the records do not prove which messages it listed."
+                    + " The queue waits at that block; other queues are unaffected.",
+            "Stop the broker and run `sluicemq journal repair`, or purge the queue."),
     CHECKPOINT_FAILED(5201, Level.WARN,
             "Writing a checkpoint failed and will be retried. Until then, recovery uses the previous checkpoint."
                     + " At most one line per 10 s.",

@@ -18,6 +18,7 @@ import java.util.UUID;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.concurrent.Executor;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
@@ -63,6 +64,7 @@ public final class Journal {
     private final SegmentRecycler recycler;
     private final CheckpointWriter checkpointer;
     private final JournalScrubber scrubber;
+    private final BackgroundReader backgroundReader;
     private final long recoveredEnd;
     private final MirrorReader mirrors;
     private final List<MirroredRecord> restoredByRecovery;
@@ -117,6 +119,7 @@ public final class Journal {
         this.restoredByRecovery = recovery.restored();
         this.separatedAtRecovery = recovery.separated();
         this.scrubber = new JournalScrubber(this, disk, segments, workers.nanoTime(), restoredByRecovery);
+        this.backgroundReader = new BackgroundReader(workers);
         this.mirrors = new MirrorReader(disk, segments, journalId);
         this.durable = recovery.end();
         this.recoveredEnd = recovery.end();
@@ -264,6 +267,9 @@ public final class Journal {
             scrubber.close();
             stop(worker);
         }
+        if (backgroundReader.close() instanceof JournalWorkerScheduler.Worker worker) {
+            stop(worker);
+        }
         checkpointer.close();
         stop(Objects.requireNonNull(checkpointWorker));
         housekeeper.close();
@@ -396,6 +402,16 @@ public final class Journal {
     /** Returns blocking access to durable records. The caller must keep their segments from being deleted. */
     public RecordSource records() {
         return new SegmentRecordSource(disk, segments, journalId(), this::onRestored);
+    }
+
+    /** Runs tasks that read many {@link #records}, one at a time. A task must end soon after the journal is closed. */
+    public Executor backgroundReader() {
+        return backgroundReader;
+    }
+
+    /** Tells the {@linkplain #setReadFailureListener listener} of a corrupt record that the caller has found. */
+    public void reportCorrupt(long position) {
+        backgroundReader.execute(() -> onReadFailed(corruptionAt(position, "invalid record")));
     }
 
     /** Protects the selected segments that have a retained record now, or receive a record later. */

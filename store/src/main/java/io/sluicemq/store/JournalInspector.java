@@ -109,6 +109,13 @@ public final class JournalInspector {
         return problems == 0;
     }
 
+    /** Replays a journal as {@link Journal#open} does, but modifies no file. */
+    public static RecoveryReport replay(Disk disk, JournalReplayVisitor visitor) throws IOException {
+        JournalRecovery recovery = new JournalRecovery(disk, visitor);
+        recovery.read();
+        return recovery.report();
+    }
+
     /** Detects missing files, which the per-file checks cannot. */
     private void simulateRecovery() throws IOException {
         try {

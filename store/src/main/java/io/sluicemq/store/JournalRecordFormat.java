@@ -65,6 +65,11 @@ final class JournalRecordFormat {
 
     private JournalRecordFormat() {}
 
+    /** Whether recovery restores the same state without the records of an internal type. */
+    static boolean isMetadata(int type) {
+        return type == MIRROR || type == DESCRIPTION || type == PAD || type == MARK;
+    }
+
     static int aligned(int length) {
         return (length + ALIGNMENT - 1) & -ALIGNMENT;
     }

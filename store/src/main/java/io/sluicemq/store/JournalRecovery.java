@@ -237,7 +237,7 @@ final class JournalRecovery {
         }
     }
 
-    /** Returns the position after a corrupt record that has a mirror or is one, so that nothing is lost with it. */
+    /** Returns the position after a corrupt record that has a mirror, or after those that the replay does not need. */
     private OptionalLong skipRedundant(SegmentScanner scanner, long snapshot) throws IOException {
         var mirrors = new MirrorReader(disk, new ActiveSegmentList(segments), SegmentHeader.maskOf(journalId()));
         if (mirrors.find(scanner.position()) instanceof MirroredRecord record) {
@@ -247,7 +247,9 @@ final class JournalRecovery {
             }
             return OptionalLong.of(record.end());
         }
-        return scanner.endOfCorruptMirror();
+        return scanner.skipCorrupt() && scanner.hasSkippedOnly(visitor::isDispensable)
+                ? OptionalLong.of(scanner.endPosition())
+                : OptionalLong.empty();
     }
 
     private void onScanned(JournalSegment segment, SegmentScanner scanner, long from) {

@@ -30,6 +30,14 @@ public interface JournalReplayVisitor {
      */
     default void described(long copy, long origin, ByteBuffer description) {}
 
+    /** Returns whether the visitor does not need the records of a type, so that a corrupt one may be skipped. */
+    default boolean isDispensable(int type) {
+        return false;
+    }
+
+    /** Receives a range {@code [from, to)} that a {@linkplain RecordSource#scan scan} has skipped. */
+    default void corrupt(long from, long to) {}
+
     /**
      * Called after the last record, before any file is modified. Recovery fails if a record that this method retains is
      * not in the journal.

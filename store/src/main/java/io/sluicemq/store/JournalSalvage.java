@@ -140,9 +140,9 @@ public final class JournalSalvage {
             }
             reportMissing(expected, segment.start);
             each.holes.forEach((from, to) -> {
-                if (each.isCorruptMirror(from)) {
+                if (each.isCorruptMetadata(from)) {
                     findings.add("CORRUPT " + segment.fileName() + " at offset " + (from - segment.start)
-                            + ": a mirror, which only repeats other records");
+                            + ": metadata of the journal, which no message depends on");
                 } else if (each.lostBytes(from, to) > 0) {
                     reportGap(segment, from, to, (to - from) + " corrupt bytes");
                 }

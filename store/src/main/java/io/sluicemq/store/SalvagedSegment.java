@@ -28,8 +28,8 @@ final class SalvagedSegment {
     /** The records in the holes that have an intact mirror, by position. */
     final NavigableMap<Long, MirroredRecord> restored = new TreeMap<>();
 
-    /** The starts of the holes that consist of one mirror. Recovery skips these too. */
-    private final Set<Long> corruptMirrors = new HashSet<>();
+    /** The starts of the holes that consist of the journal's own metadata. Recovery skips these too. */
+    private final Set<Long> corruptMetadata = new HashSet<>();
 
     private final UUID journalId;
     boolean headerIntact;
@@ -70,11 +70,12 @@ final class SalvagedSegment {
             }
             if (found == SegmentScanner.ScanResult.NONE) {
                 boolean unreadable = scanner.isUnreadable();
-                if (scanner.endOfCorruptMirror().isPresent()) {
-                    corruptMirrors.add(dataEnd);
-                } else if (!scanner.skipCorrupt()) {
+                if (!scanner.skipCorrupt()) {
                     endsUnreadable = unreadable;
                     return;
+                }
+                if (scanner.hasSkippedOnly(_ -> false)) {
+                    corruptMetadata.add(dataEnd);
                 }
                 holes.put(dataEnd, scanner.endPosition());
             }
@@ -88,8 +89,8 @@ final class SalvagedSegment {
         }
     }
 
-    boolean isCorruptMirror(long holeStart) {
-        return corruptMirrors.contains(holeStart);
+    boolean isCorruptMetadata(long holeStart) {
+        return corruptMetadata.contains(holeStart);
     }
 
     /** Returns the bytes of a hole that no mirror restores. */

@@ -3,6 +3,7 @@ package io.sluicemq.store;
 import io.sluicemq.store.disk.Disk;
 import io.sluicemq.store.disk.DiskFile;
 import java.io.IOException;
+import java.lang.foreign.Arena;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
 import java.util.function.Consumer;
@@ -36,6 +37,47 @@ record SegmentRecordSource(Disk disk, ActiveSegmentList segments, long journalId
         }
         throw new CorruptJournalException(disk.location(), segment.fileName(), position - segment.start,
                 "invalid record");
+    }
+
+    @Override
+    public boolean contains(long position) {
+        return segments.find(position) != null;
+    }
+
+    @Override
+    public void scan(long from, long to, JournalReplayVisitor visitor) throws IOException {
+        for (JournalSegment segment : segments.all()) {
+            if (segment.end <= from || segment.start >= to) {
+                continue;
+            }
+            segment.beginRead();
+            // The heap has no budget for a large record, or for the length that a corrupt one claims.
+            try (DiskFile file = segment.deleted ? null : disk.openReadOnly(segment.fileName());
+                    Arena arena = Arena.ofConfined()) {
+                if (file != null) {
+                    SegmentScanner scanner = new SegmentScanner(file, segment, journalId, 0);
+                    scanner.setAllocator(bytes -> arena.allocate(bytes).asByteBuffer());
+                    scan(scanner, Math.min(to, segment.end), visitor);
+                }
+            } finally {
+                segment.endRead();
+            }
+            visitor.progress(Math.min(to, segment.end) - from, to - from);
+        }
+    }
+
+    private static void scan(SegmentScanner scanner, long to, JournalReplayVisitor visitor) throws IOException {
+        for (SegmentScanner.ScanResult found;
+                scanner.endPosition() < to && (found = scanner.next()) != SegmentScanner.ScanResult.SEAL;) {
+            if (found == SegmentScanner.ScanResult.RECORD) {
+                scanner.replay(visitor, 0);
+            } else if (!scanner.skipCorrupt()) {
+                visitor.corrupt(scanner.position(), to);
+                return;
+            } else if (!scanner.hasSkippedOnly(visitor::isDispensable)) {
+                visitor.corrupt(scanner.position(), scanner.endPosition());
+            }
+        }
     }
 
     /** Returns the payload, or null if no intact record of this size is at the position. */

@@ -4,9 +4,9 @@ import io.sluicemq.store.disk.DiskFile;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
-import java.util.OptionalLong;
 import java.util.UUID;
 import java.util.function.IntFunction;
+import java.util.function.IntPredicate;
 import java.util.zip.CRC32C;
 import org.jspecify.annotations.Nullable;
 
@@ -99,15 +99,47 @@ final class SegmentScanner {
     }
 
     /**
-     * After {@link ScanResult#NONE}, returns the end of the invalid record if its header is that of a mirror and the next
-     * intact record confirms its length. No record that recovery needs has a type within two bits of a mirror's.
+     * After {@link #skipCorrupt}, returns whether the skipped range consists of records that no message depends on: the
+     * journal's own metadata, and the caller's types that the predicate accepts. Their lengths must add up to the range.
      */
-    OptionalLong endOfCorruptMirror() throws IOException {
-        if (!hasPlausibleHeader(position) || type() != JournalRecordFormat.MIRROR) {
-            return OptionalLong.empty();
+    boolean hasSkippedOnly(IntPredicate dispensable) throws IOException {
+        if (next - position > WINDOW_BYTES || !load(position, (int) (next - position))) {
+            return false;
         }
-        long end = position + JournalRecordFormat.aligned(JournalRecordFormat.length(window, offset()));
-        return skipCorrupt() && next == end ? OptionalLong.of(end) : OptionalLong.empty();
+        ByteBuffer rest = buffer((int) (next - position)).put(0, window, offset(), (int) (next - position));
+        while (rest.capacity() >= JournalRecordFormat.HEADER_BYTES) {
+            correctHeader(rest, next - rest.capacity());
+            int claimed = JournalRecordFormat.length(rest, 0);
+            int type = JournalRecordFormat.type(rest, 0);
+            if (claimed < JournalRecordFormat.HEADER_BYTES || claimed > rest.capacity()
+                    || !(JournalRecordFormat.isMetadata(type) || dispensable.test(type))) {
+                return false;
+            }
+            int bytes = JournalRecordFormat.aligned(claimed);
+            rest = rest.slice(bytes, rest.capacity() - bytes).order(ByteOrder.LITTLE_ENDIAN);
+        }
+        return rest.capacity() == 0;
+    }
+
+    /**
+     * The checksum reveals the original header of the first record if only its type has changed, or only its length and
+     * the record fills the buffer. A message with a corrupt type therefore does not pass for metadata.
+     */
+    private void correctHeader(ByteBuffer record, long at) {
+        int claimed = JournalRecordFormat.length(record, 0);
+        byte type = record.get(JournalRecordFormat.CHECKSUM_START);
+        for (int other = 1; other <= 0xFF; other++) {
+            record.put(JournalRecordFormat.CHECKSUM_START, (byte) other);
+            if (JournalRecordFormat.isValid(record, 0, claimed, at, journalId, crc)) {
+                return;
+            }
+        }
+        record.put(JournalRecordFormat.CHECKSUM_START, type);
+        for (int other = record.capacity(); other > record.capacity() - JournalRecordFormat.ALIGNMENT; other--) {
+            if (JournalRecordFormat.isValid(record, 0, other, at, journalId, crc)) {
+                record.putInt(0, other);
+            }
+        }
     }
 
     /** Passes the record to the visitor unless it is internal or the checkpoint covers it; returns whether it did. */

@@ -145,6 +145,33 @@ class MirrorTest implements MirrorListener {
                 .isInstanceOf(CorruptJournalException.class);
     }
 
+    @ParameterizedTest
+    @ValueSource(ints = {JournalRecordFormat.DESCRIPTION, JournalRecordFormat.MIRROR, JournalRecordFormat.MOVED, 122})
+    void shouldReplayPastAnyFlippedBitOfMetadataButOfNoOtherRecord(int type) throws IOException {
+        long position = journal.append(1, "twelve bytes");
+        journal.run();
+        journal.appendWithRetry(1, "later");
+        journal.run();
+        byte[] content = disk.content(FIRST);
+        ByteBuffer record =
+                JournalRecordFormat.encodeSynced(type, ByteBuffer.allocate(12), position, journal.journal.journalId());
+        record.get(0, content, (int) position, record.capacity());
+
+        for (int bit = 0; bit < Byte.SIZE * (JournalRecordFormat.HEADER_BYTES + 1); bit++) {
+            SimulatedDisk damaged = new SimulatedDisk();
+            byte[] flipped = content.clone();
+            flipped[(int) position + bit / Byte.SIZE] ^= (byte) (1 << bit % Byte.SIZE);
+            damaged.put(FIRST, flipped);
+            if (type == JournalRecordFormat.DESCRIPTION || type == JournalRecordFormat.MIRROR) {
+                assertThat(new SimulatedJournal(damaged, SimulatedJournal.SMALL).recovered.payloads())
+                        .containsExactly("later");
+            } else {
+                assertThatThrownBy(() -> new SimulatedJournal(damaged, SimulatedJournal.SMALL))
+                        .isInstanceOf(CorruptJournalException.class);
+            }
+        }
+    }
+
     /** A gap would fail every backup, and would make a repair doubt the transactions before it. */
     @ParameterizedTest
     @ValueSource(booleans = {false, true})

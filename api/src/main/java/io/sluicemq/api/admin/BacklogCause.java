@@ -3,7 +3,7 @@ package io.sluicemq.api.admin;
 /** The reason why a queue's messages wait. Operators see the {@link #label} and the {@link #advice}. */
 public enum BacklogCause {
     UNREADABLE_INDEX("unreadable index",
-            "Check the disk. If the log reports corruption, stop the broker and run 'sluicemq journal repair'."),
+            "Check the disk. If the log has SMQ5113, stop the broker and run 'sluicemq journal repair'."),
     RETENTION("long retention", "Lower max-age or max-length-bytes with a policy, or raise the limit."),
     PAUSED("paused", "Resume the queue with 'sluicemq resume'."),
     DEAD_LETTERS("blocked dead letters", "Create the dead-letter queue, consume its messages or raise its limit."),

@@ -32,7 +32,7 @@ public record BrokerEvent(
         RESOURCE_ALARM,
         /** The configuration was reloaded or partly changed. */
         RELOADED,
-        /** A corrupt block of a queue's index was restored from its mirror. */
+        /** A corrupt block of a queue's index was restored from its mirror, or rebuilt from its messages. */
         INDEX_RESTORED,
         /** An operator performed an admin action. */
         ADMIN_ACTION,

@@ -128,7 +128,7 @@ public enum Counter {
     INDEX_BLOCK_WRITES("sluicemq_index_block_writes_total", "Index blocks written to the journal."),
     INDEX_BLOCK_READS("sluicemq_index_block_reads_total", "Index blocks read from the journal."),
     INDEX_BLOCKS_RESTORED("sluicemq_index_blocks_restored_total",
-            "Corrupt index blocks that were restored from their mirrors."),
+            "Corrupt index blocks that were restored from their mirrors or rebuilt from their messages."),
     STREAM_MESSAGES_MISSED("sluicemq_stream_messages_missed_total",
             "Messages that the retention of a stream removed before a consumer had read them, once for each consumer."),
     CHUNKED_BODIES("sluicemq_chunked_bodies", "Message bodies that are stored as chunks in the journal."),

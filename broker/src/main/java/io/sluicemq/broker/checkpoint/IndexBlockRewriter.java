@@ -10,6 +10,7 @@ import io.sluicemq.broker.observe.event.EventSource;
 import io.sluicemq.broker.observe.metrics.LoopCounters;
 import io.sluicemq.broker.queue.Queue;
 import io.sluicemq.broker.queue.index.BlockContents;
+import io.sluicemq.broker.recovery.RebuildReport;
 import io.sluicemq.store.CorruptJournalException;
 import io.sluicemq.store.MirrorListener;
 import java.nio.ByteBuffer;
@@ -56,8 +57,20 @@ public final class IndexBlockRewriter implements MirrorListener {
         }
     }
 
+    /** Reports a rebuild during recovery, and replaces both checkpoints, which still refer to the lost blocks. */
+    public void onRebuiltByRecovery(List<RebuildReport> reports) {
+        for (Target each : loops) {
+            each.storage.loop().execute(() -> reports.forEach(report -> {
+                if (each.queues.find(report.queueId()) instanceof Queue queue) {
+                    report.publish(queue, each.counters, each.events);
+                }
+            }));
+        }
+        onCheckpointCorrupt();
+    }
+
     private static void rewrite(Target loop, Queue queue, long position, @Nullable CorruptJournalException damage) {
-        queue.persistence().storedIndexes().forEach(index -> index.rewrite(position, _ -> {
+        queue.persistence().storedIndexes().forEach(index -> index.rewrite(position, () -> {
             if (damage != null) {
                 loop.storage.journal().requestCheckpoint(); // the latest one still refers to the corrupt block
             }

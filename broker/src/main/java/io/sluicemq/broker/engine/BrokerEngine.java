@@ -367,8 +367,13 @@ public final class BrokerEngine implements LinkBroker {
         hosts.values().forEach(BrokerEngine::startExtensions);
         contexts[0].loop().execute(checkpoints::start);
         contexts[0].loop().execute(diskShares::start);
-        journal.setMirrorListener(new IndexBlockRewriter(Stream.of(contexts).map(each -> new IndexBlockRewriter.Target(
-                each.queues(), each.storage(), each.counters(), each.metrics().events())).toList(), checkpoints));
+        var rewriter = new IndexBlockRewriter(Stream.of(contexts).map(each -> new IndexBlockRewriter.Target(
+                each.queues(), each.storage(), each.counters(), each.metrics().events())).toList(), checkpoints);
+        journal.setMirrorListener(rewriter);
+        if (!store.recovery().rebuilds().isEmpty()) {
+            store.recovery().rebuilds().forEach(each -> journal.reportCorrupt(each.position()));
+            rewriter.onRebuiltByRecovery(store.recovery().rebuilds());
+        }
         store.recovery().clear();
     }
 

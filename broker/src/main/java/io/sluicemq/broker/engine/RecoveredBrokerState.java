@@ -46,6 +46,29 @@ public record RecoveredBrokerState(Journal journal, JournalReplayer recovery, Ma
             throws IOException {
         JournalReplayer recovery = Features.newReplayer(settings);
         try {
+            return open(disk, options, workers, newId, recovery);
+        } catch (CorruptJournalException e) {
+            // A member of a cluster takes exact copies from the others instead.
+            JournalReplayer rebuilt = Features.newReplayer(settings);
+            if (!recovery.hasLostBlock() || disk.isReplicated()) {
+                throw e;
+            }
+            recovery.clear();
+            try {
+                if (!rebuilt.rebuildLostBlocks(disk, Features.newReplayer(settings))) {
+                    throw e;
+                }
+            } catch (UncheckedIOException failure) {
+                e.addSuppressed(failure);
+                throw e;
+            }
+            return open(disk, options, workers, newId, rebuilt);
+        }
+    }
+
+    private static RecoveredBrokerState open(Disk disk, JournalOptions options, JournalWorkerScheduler workers,
+            UUID newId, JournalReplayer recovery) throws IOException {
+        try {
             Journal journal = Journal.open(disk, options, workers, recovery, newId);
             recovery.chunks().moveTo(journal);
             return new RecoveredBrokerState(journal, recovery,

@@ -45,6 +45,9 @@ final class JournalIndexBlockStore implements IndexBlockStore {
     /** The removals of a purge that may wait for the disk. */
     private static final int MAX_UNSYNCED_REMOVALS = 32_768;
 
+    /** One rebuild runs at a time, and may take this fraction of the message memory in addition. */
+    private static final int REBUILD_MEMORY_DIVISOR = 4;
+
     private final Queue queue;
     private final LoopStorage storage;
     private final LoopMemoryTracker memory;
@@ -52,6 +55,7 @@ final class JournalIndexBlockStore implements IndexBlockStore {
     private final LoopQueueHost queueHost;
     private final LogRateLimiter failures;
     private final ArrayDeque<Discard> discards = new ArrayDeque<>(0);
+    private @Nullable LostIndexBlocks lost;
     private long failedPosition = BrokerJournal.NONE;
 
     JournalIndexBlockStore(Queue queue, LoopStorage storage, LoopMemoryTracker memory, LoopCounters counters,
@@ -107,6 +111,28 @@ final class JournalIndexBlockStore implements IndexBlockStore {
 
     @Override
     public void read(IndexBlock block, Consumer<BlockContents> onRead, Consumer<IOException> onFailed) {
+        readOnce(block, onRead, failure -> {
+            if (failure instanceof CorruptJournalException && !queue.isRemoved()) {
+                lost().onCorrupt();
+            }
+            onFailed.accept(failure);
+        });
+    }
+
+    private LostIndexBlocks lost() {
+        if (lost == null) {
+            lost = new LostIndexBlocks(queue, storage, memory.budget().budgetBytes() / REBUILD_MEMORY_DIVISOR,
+                    report -> report.publish(queue, counters, queueHost.context().metrics().events()));
+        }
+        return lost;
+    }
+
+    private void readOnce(IndexBlock block, Consumer<BlockContents> onRead, Consumer<IOException> onFailed) {
+        if (lost != null && lost.contentsOf(block) instanceof BlockContents rebuilt) {
+            clearFailure(block);
+            storage.loop().execute(() -> onRead.accept(rebuilt));
+            return;
+        }
         long[] positions = {block.position()};
         storage.reads().read(queue.account().virtualHost(), queue, positions, 1, 0, new JournalReadCallback() {
             private @Nullable BlockContents contents;
@@ -155,10 +181,17 @@ final class JournalIndexBlockStore implements IndexBlockStore {
 
     @Override
     public void release(IndexBlock block) {
-        clearFailure(block);
-        counters.decrement(Counter.INDEX_BLOCKS);
+        forget(block);
         storage.journal().releasePaged(block.position(), block.retainedBytes());
         countChange(block);
+    }
+
+    private void forget(IndexBlock block) {
+        clearFailure(block);
+        if (lost != null) {
+            lost.onReleased(block);
+        }
+        counters.decrement(Counter.INDEX_BLOCKS);
     }
 
     private void clearFailure(IndexBlock block) {
@@ -221,7 +254,7 @@ final class JournalIndexBlockStore implements IndexBlockStore {
                 unsynced = 0;
                 storage.whenDurable(this::next);
             } else {
-                read(remaining.element(), this::onRead, this::onFailed);
+                readOnce(remaining.element(), this::onRead, this::onFailed);
             }
         }
 
@@ -234,7 +267,7 @@ final class JournalIndexBlockStore implements IndexBlockStore {
                 onBlockRemoved(block);
                 release(block);
             } else {
-                counters.decrement(Counter.INDEX_BLOCKS);
+                forget(block);
                 queue.journal().releaseRecord(block.position(), block.retainedBytes(), null);
             }
             next();

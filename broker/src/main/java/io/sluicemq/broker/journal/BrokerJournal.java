@@ -776,6 +776,11 @@ public final class BrokerJournal implements JournalListener {
         return journal.options().maxRecordBytes();
     }
 
+    /** Returns the journal that all loops share. */
+    public Journal store() {
+        return journal;
+    }
+
     JournalClient client() {
         return client;
     }

@@ -6,7 +6,7 @@ import java.util.Map;
 
 /**
  * The metadata of a message's copy, which is needed because compaction deletes the commit and stream offset records
- * (decision 0411). Only a repair reads it.
+ * (decision 0411). Only the rebuild of an index block reads it.
  *
  * <pre>
  *  description = committed (u8) { queue id (varint) offset (varint) }

@@ -6,6 +6,7 @@ import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.broker.journal.QueueUpdateRecord;
 import io.sluicemq.broker.journal.TopologyRecord;
+import io.sluicemq.broker.queue.checkpoint.IndexOutline;
 import io.sluicemq.broker.queue.checkpoint.IndexSection;
 import io.sluicemq.broker.queue.checkpoint.JournaledMessages;
 import io.sluicemq.broker.queue.checkpoint.QueueSnapshot;
@@ -21,11 +22,15 @@ import io.sluicemq.broker.queue.pending.QueueStore;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
+import java.util.Map;
+import java.util.Set;
+import java.util.TreeMap;
 import java.util.function.BiConsumer;
 import java.util.function.Consumer;
 import java.util.function.LongConsumer;
 import java.util.function.LongPredicate;
 import java.util.function.LongUnaryOperator;
+import org.agrona.collections.LongHashSet;
 import org.jspecify.annotations.Nullable;
 
 /** A queue's part in recovery, checkpoints and compaction. Call on the queue's loop. */
@@ -191,6 +196,39 @@ public final class QueuePersistence {
             all.add(scheduled);
         }
         return all;
+    }
+
+    /** Returns the state from which a rebuild of lost index blocks starts. */
+    public IndexOutline outline() {
+        RecoveredMessages rules = queue.host().storageOf(queue.kind()).newRecovery(queue.spec(), queue.options());
+        rules.setClockOffsetMillis(queue.clock().offsetMillis());
+        Map<Integer, List<IndexBlock>> blocks = new TreeMap<>();
+        Map<Integer, Set<Long>> sequences = new TreeMap<>();
+        for (int level = 0; level < queue.ready().levels(); level++) {
+            if (queue.ready().findPaged(level) instanceof PagedIndex index
+                    && index.stored() instanceof StoredIndex stored) {
+                LongHashSet used = new LongHashSet();
+                index.forEachNumbered((sequence, _, _, _, _, _, _) -> used.add(sequence));
+                sequences.put(level, used);
+                blocks.put(level, stored.references());
+            }
+        }
+        queue.journaled().forEachEntry(entry -> sequences
+                .computeIfAbsent(queue.options().levelOf(entry.queuedMessage().priority()), _ -> new LongHashSet())
+                .add(entry.sequence()));
+        if (queue.scheduled().index() instanceof StoredIndex scheduled) {
+            blocks.put(IndexSection.SCHEDULED, scheduled.references());
+        }
+        LongHashSet positions = new LongHashSet();
+        findPositions(0, Long.MAX_VALUE, _ -> true, positions::add);
+        return new IndexOutline(queue.id(), rules, blocks, positions, sequences);
+    }
+
+    /** Gives the rebuilt entry of a scheduled message an order of arrival; returns any other entry unchanged. */
+    public IndexEntry number(IndexEntry rebuilt) {
+        return rebuilt.sequence() == ScheduledMessage.UNNUMBERED
+                ? rebuilt.numbered(queue.scheduled().takeArrivalOrder())
+                : rebuilt;
     }
 
     /** Reports the positions of its messages in {@code [lowest, highest]} that {@code candidate} accepts. */

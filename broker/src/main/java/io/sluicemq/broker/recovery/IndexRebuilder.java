@@ -8,8 +8,9 @@ import io.sluicemq.broker.queue.checkpoint.IndexSection;
 import io.sluicemq.broker.queue.checkpoint.RecoveredBlocks;
 import io.sluicemq.broker.queue.index.BlockContents;
 import io.sluicemq.store.JournalReplayVisitor;
-import io.sluicemq.store.JournalSalvage;
+import io.sluicemq.store.RecordSource;
 import java.io.IOException;
+import java.io.UncheckedIOException;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.Comparator;
@@ -17,6 +18,10 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
+import java.util.function.Function;
+import java.util.function.LongPredicate;
+import java.util.function.Predicate;
+import org.agrona.collections.Long2LongHashMap;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -25,43 +30,118 @@ import org.jspecify.annotations.Nullable;
  */
 final class IndexRebuilder implements JournalReplayVisitor, CommitRecord.Visitor {
 
-    /** @param candidates by current position */
-    private record QueueSearch(Map<Integer, RebuiltLevel> levels, Map<Long, RebuiltLevel.Candidate> candidates) {}
+    private static final long MISSING = -1;
+
+    /** About the heap that one message takes during a search. */
+    static final int HEAP_BYTES_PER_MESSAGE = 512;
+
+    /** Passes the intact records of a journal to a visitor. */
+    interface Scan {
+        void run(JournalReplayVisitor visitor) throws IOException;
+    }
+
+    /** What is known of one queue. */
+    private static final class QueueSearch {
+        final Map<Integer, RebuiltLevel> levels = new TreeMap<>();
+        /** By current position. */
+        final Map<Long, RebuiltLevel.Candidate> candidates = new HashMap<>();
+        /** The same candidates, by the position at which their records were first written. */
+        final Map<Long, RebuiltLevel.Candidate> byOrigin = new HashMap<>();
+        /** The position of the commit of each transactional message, which gave the message its place in the queue. */
+        final Long2LongHashMap commits = new Long2LongHashMap(MISSING);
+        long highest;
+
+        RebuiltLevel.@Nullable Candidate remove(long position) {
+            RebuiltLevel.Candidate found = candidates.remove(position);
+            if (found != null) {
+                byOrigin.remove(found.origin, found);
+            }
+            return found;
+        }
+
+        void put(long position, RebuiltLevel.Candidate found) {
+            candidates.put(position, found);
+            byOrigin.put(found.origin, found);
+        }
+    }
 
     private final Map<Long, QueueSearch> byQueue = new TreeMap<>();
     private final Map<Long, Long> moves = new HashMap<>();
-    private final List<Long> queuesOfLastCopy = new ArrayList<>();
     private final long checkpoint;
+    private final long maxMessages;
+    private final LongPredicate held;
+    private final Runnable onProgress;
+    private CommitRecord.@Nullable Publish lastCopy;
+    private long lastCopyFrom;
     private long current;
 
-    private IndexRebuilder(long checkpoint) {
+    /**
+     * @param checkpoint the blocks reflect the removals below this position
+     * @param maxMessages the search fails if it finds more for one queue
+     * @param held selects positions that are known to be in no lost block
+     * @param onProgress runs after each segment of a {@link RecordSource#scan}, and may throw to end the search
+     */
+    IndexRebuilder(long checkpoint, long maxMessages, LongPredicate held, Runnable onProgress) {
         this.checkpoint = checkpoint;
+        this.maxMessages = maxMessages;
+        this.held = held;
+        this.onProgress = onProgress;
     }
 
     /** @param replayer has replayed the journal, and cannot be used for its messages afterwards */
-    static List<RebuiltLevel> run(JournalSalvage salvage, JournalReplayer replayer) throws IOException {
-        IndexRebuilder search = new IndexRebuilder(salvage.checkpointPosition());
+    static List<RebuiltLevel> run(JournalReplayer replayer, long maxMessages, Scan scan) throws IOException {
+        IndexRebuilder search = new IndexRebuilder(replayer.checkpointPosition(), maxMessages, _ -> false, () -> {});
         for (RecoveredQueue queue : replayer.queues()) {
             for (RecoveredBlocks.LostBlock lost : queue.messages().dropLostBlocks()) {
-                search.byQueue.computeIfAbsent(queue.id(),
-                        _ -> new QueueSearch(new TreeMap<>(), new HashMap<>())).levels
-                        .computeIfAbsent(lost.level(), level -> new RebuiltLevel(queue, level)).add(lost);
+                search.add(queue.id(), lost, level -> RebuiltLevel.of(queue, level));
             }
         }
         if (!search.byQueue.isEmpty()) {
-            salvage.forEachIntactRecord(search);
+            scan.run(search);
             replayer.retainLive((_, _) -> {});
         }
+        search.byQueue.forEach(
+                (id, each) -> replayer.queue(id).messages().forEachPosition(Long.MAX_VALUE, each::remove));
+        return search.distribute(_ -> true);
+    }
+
+    /** Adds a block to the search. The blocks of one level must be added in the order of the queue. */
+    void add(long queueId, RecoveredBlocks.LostBlock lost, Function<Integer, RebuiltLevel> newLevel) {
+        QueueSearch search = byQueue.computeIfAbsent(queueId, _ -> new QueueSearch());
+        search.levels.computeIfAbsent(lost.level(), newLevel).add(lost);
+        search.highest = Math.max(search.highest, lost.block().maxPosition());
+    }
+
+    /** Assigns the selected messages to their blocks. Call after the scan. */
+    List<RebuiltLevel> distribute(Predicate<RebuiltLevel.Candidate> selected) {
         List<RebuiltLevel> all = new ArrayList<>();
-        for (QueueSearch each : search.byQueue.values()) {
-            each.levels.values().iterator().next().queue().messages()
-                    .forEachPosition(Long.MAX_VALUE, each.candidates::remove);
-            for (RebuiltLevel level : each.levels.values()) {
-                level.distribute(each.candidates.values().stream().filter(found -> found.level == level).toList());
+        for (QueueSearch search : byQueue.values()) {
+            for (RebuiltLevel.Candidate each : search.candidates.values()) {
+                each.commit = search.commits.get(each.origin);
+                each.committed |= each.commit != MISSING;
+            }
+            for (RebuiltLevel level : search.levels.values()) {
+                level.distribute(search.candidates.values().stream()
+                        .filter(found -> found.level == level && selected.test(found)).toList());
                 all.add(level);
             }
         }
         return all;
+    }
+
+    @Override
+    public boolean isDispensable(int type) {
+        return type == JournalRecordType.INDEX_BLOCK || type == JournalRecordType.PAGED;
+    }
+
+    @Override
+    public void corrupt(long from, long to) {
+        byQueue.values().forEach(search -> search.levels.values().forEach(level -> level.onCorrupt(from, to)));
+    }
+
+    @Override
+    public void progress(long doneBytes, long totalBytes) {
+        onProgress.run();
     }
 
     @Override
@@ -95,51 +175,75 @@ final class IndexRebuilder implements JournalReplayVisitor, CommitRecord.Visitor
                 found.offset = offset;
                 found.committed = true;
             } else {
-                search.candidates.remove(position);
+                search.remove(position);
             }
         }
     }
 
     @Override
     public void moved(long from, long to, int type, ByteBuffer payload) {
-        queuesOfLastCopy.clear();
+        lastCopy = null;
         if (type != JournalRecordType.MESSAGE && type != JournalRecordType.BODY) {
             return;
         }
         CommitRecord.Publish publish = OrphanCollector.describe(to, payload);
+        lastCopy = publish;
+        lastCopyFrom = from;
         for (long id : publish.queueIds()) {
             if (!(byQueue.get(id) instanceof QueueSearch search)) {
                 continue;
             }
-            RebuiltLevel.Candidate found = search.candidates.remove(from);
+            RebuiltLevel.Candidate found = search.remove(from);
             if (found == null && levelOf(search, from, to, publish) instanceof RebuiltLevel level) {
                 found = new RebuiltLevel.Candidate(level, from, publish, type == JournalRecordType.MESSAGE);
             }
-            if (found != null) {
-                found.moveTo(publish);
-                search.candidates.put(to, found);
-                queuesOfLastCopy.add(id);
-                if (from != to) {
-                    moves.put(from, to);
-                }
+            if (found != null && !held.test(to)) {
+                moveTo(search, found, from, publish);
             }
+        }
+    }
+
+    private void moveTo(QueueSearch search, RebuiltLevel.Candidate found, long from, CommitRecord.Publish copy) {
+        found.moveTo(copy);
+        search.put(copy.position(), found);
+        if (from != copy.position()) {
+            moves.put(from, copy.position());
+        }
+        if (search.candidates.size() > maxMessages) {
+            throw new UncheckedIOException(new IOException("the heap is too small to rebuild the index"));
         }
     }
 
     @Override
     public void described(long copy, long origin, ByteBuffer description) {
+        if (!(lastCopy instanceof CommitRecord.Publish publish) || publish.position() != copy) {
+            return; // the copy is corrupt, or not that of a message
+        }
         JournalReplayer.decode(copy, () -> {
             CopyDescription stated = CopyDescription.decode(description);
-            for (long id : queuesOfLastCopy) {
-                if (byQueue.get(id) instanceof QueueSearch search
-                        && search.candidates.get(copy) instanceof RebuiltLevel.Candidate found) {
-                    found.origin = Math.min(found.origin, origin);
-                    found.originIsCertain = true;
-                    found.committed |= stated.committed();
+            for (long id : publish.queueIds()) {
+                if (byQueue.get(id) instanceof QueueSearch search) {
+                    onDescribed(search, publish, origin, stated.committed());
                 }
             }
             stated.offsets().forEach((queueId, offset) -> onOffset(queueId, copy, offset));
         });
+    }
+
+    /** The segment of an intermediate copy may have been deleted, so only the origin links a copy to an older one. */
+    private void onDescribed(QueueSearch search, CommitRecord.Publish copy, long origin, boolean committed) {
+        RebuiltLevel.Candidate found = search.remove(copy.position());
+        if (search.byOrigin.get(origin) instanceof RebuiltLevel.Candidate older) {
+            search.remove(older.position());
+            moves.put(older.position(), copy.position());
+            found = older;
+        }
+        if (found != null && !held.test(copy.position())) {
+            found.origin = Math.min(found.origin, origin);
+            found.originIsCertain = true;
+            found.committed |= committed;
+            moveTo(search, found, lastCopyFrom, copy);
+        }
     }
 
     /** A message with a delivery time is more likely to be still scheduled. */
@@ -147,7 +251,7 @@ final class IndexRebuilder implements JournalReplayVisitor, CommitRecord.Visitor
             CommitRecord.@Nullable Publish publish) {
         return search.levels.values().stream()
                 .filter(each -> each.covers(from) || each.covers(to))
-                .filter(each -> publish == null || each.queue().messages().mayBeInLevel(each.level(), publish))
+                .filter(each -> publish == null || each.accepts(publish))
                 .max(Comparator.comparing(each -> each.level() == IndexSection.SCHEDULED))
                 .orElse(null);
     }
@@ -159,9 +263,12 @@ final class IndexRebuilder implements JournalReplayVisitor, CommitRecord.Visitor
     @Override
     public void published(CommitRecord.Publish publish) {
         for (long id : publish.queueIds()) {
-            if (byQueue.get(id) instanceof QueueSearch search && search.candidates
-                    .get(currentPosition(publish.position())) instanceof RebuiltLevel.Candidate found) {
-                found.committed = true;
+            if (byQueue.get(id) instanceof QueueSearch search && publish.position() <= search.highest) {
+                search.commits.put(publish.position(), current);
+                if (search.candidates
+                        .get(currentPosition(publish.position())) instanceof RebuiltLevel.Candidate found) {
+                    found.committed = true;
+                }
             }
         }
     }
@@ -169,7 +276,7 @@ final class IndexRebuilder implements JournalReplayVisitor, CommitRecord.Visitor
     @Override
     public void removed(long queueId, long position) {
         if (byQueue.get(queueId) instanceof QueueSearch search) {
-            RebuiltLevel.Candidate found = search.candidates.remove(currentPosition(position));
+            RebuiltLevel.Candidate found = search.remove(currentPosition(position));
             RebuiltLevel level = found != null ? found.level : levelOf(search, position, position, null);
             if (current >= checkpoint && level != null) {
                 level.onRemovedAfterCheckpoint();

@@ -1,5 +1,7 @@
 package io.sluicemq.broker.recovery;
 
+import static java.util.Objects.requireNonNull;
+
 import io.sluicemq.api.message.DuplicateId;
 import io.sluicemq.api.topology.QueueKind;
 import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
@@ -15,15 +17,18 @@ import io.sluicemq.broker.journal.TransferSource;
 import io.sluicemq.broker.journal.XaRecord;
 import io.sluicemq.broker.queue.QueueStorage;
 import io.sluicemq.broker.queue.checkpoint.PositionSet;
+import io.sluicemq.broker.queue.checkpoint.RecoveredBlocks;
 import io.sluicemq.broker.queue.checkpoint.RecoveredMessages;
 import io.sluicemq.broker.queue.index.BlockContents;
 import io.sluicemq.broker.resource.memory.MessageMemoryLimits;
 import io.sluicemq.broker.settings.AddressSettings;
 import io.sluicemq.broker.settings.QueueSettings;
 import io.sluicemq.broker.settings.options.QueueOptions;
+import io.sluicemq.store.JournalInspector;
 import io.sluicemq.store.JournalReplayVisitor;
 import io.sluicemq.store.RecordSource;
 import io.sluicemq.store.RecoveredChunks;
+import io.sluicemq.store.disk.Disk;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.ByteBuffer;
@@ -34,6 +39,7 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
+import java.util.function.BooleanSupplier;
 import java.util.function.Function;
 import java.util.function.Predicate;
 import org.agrona.collections.Long2LongHashMap;
@@ -67,6 +73,10 @@ public final class JournalReplayer implements JournalReplayVisitor {
     /** The checkpoint's position, or 0 if there is none. */
     private long checkpoint;
     private boolean afterCheckpoint;
+    /** Runs after the last record, and returns whether the remaining records are to be retained. */
+    private BooleanSupplier beforeRetention = () -> true;
+    private boolean hasLostBlock;
+    private List<RebuildReport> rebuilds = List.of();
 
     /** @param settings supply the message TTL of policies, which the journal does not record */
     public JournalReplayer(AddressSettings settings, List<RecordReplayer> extensions,
@@ -403,14 +413,77 @@ public final class JournalReplayer implements JournalReplayVisitor {
     /** Applies removals and moves, and retains the remaining records. */
     @Override
     public void retainLive(LiveRecords records) {
+        if (!beforeRetention.getAsBoolean()) {
+            return;
+        }
         LiveRecords live = chunks.retainingChunks(records);
         keptSegments.forEach(live::keepForCheckpoints);
         PositionSet moved = new PositionSet();
         moves.forEachLong((from, _) -> moved.add(from));
         for (RecoveredQueue queue : queues.values()) {
-            queue.messages().loadChangedBlocks(checkpoint, moves::get, moved, live);
+            try {
+                queue.messages().loadChangedBlocks(checkpoint, moves::get, moved, live);
+            } catch (RecoveredBlocks.LostBlockException e) {
+                hasLostBlock = true;
+                throw e;
+            }
             queue.messages().finish(moves::get, !moves.isEmpty(), live::retain);
         }
+    }
+
+    /** Only a checkpoint makes an index block take effect, and recovery discards the paged messages. */
+    @Override
+    public boolean isDispensable(int type) {
+        return type == JournalRecordType.INDEX_BLOCK || type == JournalRecordType.PAGED;
+    }
+
+    /** Returns whether recovery has failed at an index block that is missing or corrupt. */
+    public boolean hasLostBlock() {
+        return hasLostBlock;
+    }
+
+    /**
+     * Prepares the replay of a journal with corrupt index blocks, by searching all records for their messages. Blocks, and
+     * modifies no file.
+     *
+     * @param scratch an unused replayer with the same settings
+     * @return false if no block is corrupt, or if the search does not account for a message and only an operator may give
+     *     it up, for example because its segment is missing
+     */
+    public boolean rebuildLostBlocks(Disk disk, JournalReplayer scratch) throws IOException {
+        scratch.beforeRetention = () -> false;
+        long end = JournalInspector.replay(disk, scratch).end();
+        scratch.beforeRetention = () -> true;
+        RecordSource records = requireNonNull(scratch.source);
+        List<RebuiltLevel> levels = IndexRebuilder.run(scratch,
+                Runtime.getRuntime().maxMemory() / IndexRebuilder.HEAP_BYTES_PER_MESSAGE,
+                search -> records.scan(0, end, search));
+        if (levels.isEmpty() || levels.stream().anyMatch(level -> !level.explainsMissing()
+                || level.blocks().stream().anyMatch(block -> !records.contains(block.position())))) {
+            return false;
+        }
+        CheckpointCorrections corrections = new CheckpointCorrections();
+        corrections.replaceBlocks(levels, scratch);
+        rebuilds = levels.stream().map(RebuiltLevel::report).toList();
+        beforeRetention = () -> {
+            beforeRetention = () -> true;
+            corrections.chunks().forEach(chunk -> checkpoint(checkpoint, chunk));
+            return true;
+        };
+        return true;
+    }
+
+    /** The outcome of {@link #rebuildLostBlocks}. */
+    public List<RebuildReport> rebuilds() {
+        return rebuilds;
+    }
+
+    long checkpointPosition() {
+        return checkpoint;
+    }
+
+    RecoveredQueue queue(long id) {
+        return requireNonNull(queues.get(id));
     }
 
     Collection<RecoveredQueue> queues() {

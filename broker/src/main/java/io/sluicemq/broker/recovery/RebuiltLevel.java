@@ -3,6 +3,7 @@ package io.sluicemq.broker.recovery;
 import io.sluicemq.broker.journal.CommitRecord;
 import io.sluicemq.broker.queue.checkpoint.IndexSection;
 import io.sluicemq.broker.queue.checkpoint.RecoveredBlocks;
+import io.sluicemq.broker.queue.checkpoint.RecoveredMessages;
 import io.sluicemq.broker.queue.index.IndexBlock;
 import io.sluicemq.broker.queue.index.IndexEntry;
 import io.sluicemq.broker.queue.index.PagedIndex;
@@ -15,6 +16,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.SequencedMap;
 import java.util.TreeMap;
+import java.util.function.LongPredicate;
 import java.util.stream.LongStream;
 
 /**
@@ -32,6 +34,8 @@ final class RebuiltLevel {
         long origin;
         boolean originIsCertain;
         boolean committed;
+        /** The position of its transaction's commit; negative if it has none, or if that record is gone. */
+        long commit = -1;
         long offset = NO_OFFSET;
         private CommitRecord.Publish message;
         private long[] positions;
@@ -43,6 +47,10 @@ final class RebuiltLevel {
             this.message = message;
             this.committed = committed;
             this.positions = new long[] {origin};
+        }
+
+        long position() {
+            return message.position();
         }
 
         void moveTo(CommitRecord.Publish copy) {
@@ -61,7 +69,8 @@ final class RebuiltLevel {
         }
     }
 
-    private final RecoveredQueue queue;
+    private final long queueId;
+    private final RecoveredMessages messages;
     private final int level;
 
     /** In the order of the queue. */
@@ -69,21 +78,35 @@ final class RebuiltLevel {
 
     private final List<CommitRecord.Publish> inDoubt = new ArrayList<>();
     private final Map<IndexBlock, Long> previousSequences = new HashMap<>();
-    private final PagedIndex inMemory;
+    private final LongPredicate usedSequences;
+    private long corruptBytes;
     private long nextSequence;
     private long removedLater;
+    private long candidates;
 
-    RebuiltLevel(RecoveredQueue queue, int level) {
-        this.queue = queue;
+    /**
+     * @param messages supplies the queue's rules for levels and times
+     * @param usedSequences selects the sequence numbers of the entries outside the blocks
+     * @param nextSequence above all sequence numbers of the level
+     */
+    RebuiltLevel(long queueId, RecoveredMessages messages, int level, LongPredicate usedSequences, long nextSequence) {
+        this.queueId = queueId;
+        this.messages = messages;
         this.level = level;
-        this.inMemory = level != IndexSection.SCHEDULED && queue.messages().level(level) instanceof PagedIndex index
-                ? index
-                : new PagedIndex();
-        this.nextSequence = inMemory.nextSequence();
+        this.usedSequences = usedSequences;
+        this.nextSequence = nextSequence;
     }
 
-    RecoveredQueue queue() {
-        return queue;
+    static RebuiltLevel of(RecoveredQueue queue, int level) {
+        PagedIndex inMemory =
+                level != IndexSection.SCHEDULED && queue.messages().level(level) instanceof PagedIndex index
+                        ? index
+                        : new PagedIndex();
+        return new RebuiltLevel(queue.id(), queue.messages(), level, inMemory::contains, inMemory.nextSequence());
+    }
+
+    long queueId() {
+        return queueId;
     }
 
     /** The level of an {@link IndexSection}. */
@@ -101,15 +124,38 @@ final class RebuiltLevel {
     }
 
     /** Returns, from the last, the unused sequence numbers of a block and of the gap before it. */
-    private LongStream freeSequences(IndexBlock block) {
+    LongStream freeSequences(IndexBlock block) {
         long previous = previousSequences.getOrDefault(block, -1L);
         return LongStream.iterate(block.lastSequence(),
                 each -> each > previous, each -> each - 1)
-                .filter(each -> !inMemory.contains(each));
+                .filter(each -> !usedSequences.test(each));
     }
 
     boolean covers(long position) {
         return blocks.keySet().stream().anyMatch(each -> each.overlaps(position, position));
+    }
+
+    boolean accepts(CommitRecord.Publish message) {
+        return messages.mayBeInLevel(level, message);
+    }
+
+    void onCorrupt(long from, long to) {
+        corruptBytes += blocks.keySet().stream().anyMatch(each -> each.overlaps(from, to - 1)) ? to - from : 0;
+    }
+
+    /** Returns whether the scan has skipped bytes that may have held messages of the blocks. */
+    boolean hasCorruptRecords() {
+        return corruptBytes > 0;
+    }
+
+    /** Returns whether the skipped bytes are enough to have held the {@link #missing} messages. */
+    boolean explainsMissing() {
+        long bytes = blocks.keySet().stream().mapToLong(each -> each.totals().portionBytes()).sum();
+        long found = blocks.values().stream().flatMap(ArrayDeque::stream).mapToLong(each -> entryOf(each).portion())
+                .sum();
+        // The sizes of the other messages that the blocks listed are unknown.
+        boolean hasOthers = removedLater > 0 || !inDoubt.isEmpty();
+        return missing() == 0 || (hasCorruptRecords() && (hasOthers || bytes - found <= corruptBytes));
     }
 
     boolean hasOffset(long offset) {
@@ -129,13 +175,15 @@ final class RebuiltLevel {
     }
 
     private boolean hasOffsets() {
-        return level != IndexSection.SCHEDULED && queue.messages().keepsSequenceNumbers();
+        return level != IndexSection.SCHEDULED && messages.keepsSequenceNumbers();
     }
 
     void distribute(List<Candidate> found) {
+        candidates = found.size();
         // Blocks list only committed messages, so the totals can stand in for the commits of deleted segments.
         boolean allListed = found.size() + removedLater == listed();
-        Comparator<Candidate> order = Comparator.comparingLong(each -> each.origin);
+        Comparator<Candidate> order = Comparator.comparingLong((Candidate each) -> Math.max(each.origin, each.commit))
+                .thenComparingLong(each -> each.origin);
         if (found.stream().anyMatch(each -> !each.originIsCertain || each.message.notBeforeMillis() != 0)) {
             order = Comparator.comparingLong(Candidate::readyMillis).thenComparing(order);
         }
@@ -189,7 +237,7 @@ final class RebuiltLevel {
             return withOffsets(block);
         }
         List<IndexEntry> entries =
-                messagesOf(block).stream().map(each -> queue.messages().rebuildEntry(each.message)).toList();
+                messagesOf(block).stream().map(this::entryOf).toList();
         if (level == IndexSection.SCHEDULED) {
             return entries;
         }
@@ -201,6 +249,10 @@ final class RebuiltLevel {
             numbered.add(numbered(each, i < free.length ? free[i] : nextSequence++, each.expiresAtMillis()));
         }
         return numbered;
+    }
+
+    private IndexEntry entryOf(Candidate found) {
+        return messages.rebuildEntry(found.message);
     }
 
     private static IndexEntry numbered(IndexEntry entry, long sequence, long millis) {
@@ -221,7 +273,7 @@ final class RebuiltLevel {
         List<IndexEntry> entries = new ArrayList<>();
         long millis = block.earliestMillis();
         for (Map.Entry<Long, Candidate> each : byOffset.entrySet()) {
-            IndexEntry entry = queue.messages().rebuildEntry(each.getValue().message);
+            IndexEntry entry = entryOf(each.getValue());
             millis = Math.clamp(entry.expiresAtMillis(), millis, block.latestMillis());
             entries.add(numbered(entry, each.getKey(), millis));
         }
@@ -249,6 +301,17 @@ final class RebuiltLevel {
 
     long missing() {
         return Math.max(0, listed() - restored() - inDoubt.size() - removedLater);
+    }
+
+    /** Returns whether the search has found just as many messages as the blocks listed, each with its place. */
+    boolean isExact() {
+        return !hasCorruptRecords() && candidates == listed() && restored() == listed()
+                && blocks.keySet().stream().noneMatch(this::derivesOffsets);
+    }
+
+    RebuildReport report() {
+        return new RebuildReport(queueId, blocks.firstEntry().getKey().position(), blocks.size(), restored(), missing(),
+                surplus());
     }
 
     /** Returns how many of the restored messages may have been removed by a record in a deleted segment. */

@@ -1,24 +1,17 @@
 package io.sluicemq.broker.recovery;
 
 import io.sluicemq.api.message.Message;
-import io.sluicemq.api.topology.Ownership;
-import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
 import io.sluicemq.base.CountFormat;
 import io.sluicemq.broker.journal.CommitRecord;
 import io.sluicemq.broker.journal.JournalRecordType;
 import io.sluicemq.broker.journal.MessageRecord;
 import io.sluicemq.broker.journal.QueueUpdateRecord;
-import io.sluicemq.broker.journal.TopologyRecord;
-import io.sluicemq.broker.queue.checkpoint.IndexSection;
-import io.sluicemq.broker.queue.index.BlockContents;
 import io.sluicemq.broker.queue.index.IndexBlock;
 import io.sluicemq.store.JournalSalvage;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.ByteBuffer;
-import java.nio.ByteOrder;
 import java.util.ArrayList;
-import java.util.Collection;
 import java.util.HashMap;
 import java.util.List;
 import java.util.LongSummaryStatistics;
@@ -34,10 +27,8 @@ public final class RepairPlan {
 
     private final JournalSalvage salvage;
     private final Supplier<JournalReplayer> replayers;
-    private final List<ByteBuffer> chunks = new ArrayList<>();
+    private final CheckpointCorrections corrections = new CheckpointCorrections();
     private final List<String> findings;
-    /** Why each new queue exists, by queue id. */
-    private final Map<Long, String> newQueues = new HashMap<>();
 
     private long kept;
     private long lost;
@@ -82,52 +73,31 @@ public final class RepairPlan {
         for (RecoveredQueue queue : replayer.queues()) {
             if (orphans.queueIds().remove(queue.id()) && !orphans.copies().isEmpty()) {
                 // The declaration must precede the copies.
-                declare(queue.host(), queue.id(), queue.recordedSpec(), queue.declaredBy(), queue.ownership());
+                corrections.declare(queue.host(), queue.id(), queue.recordedSpec(), queue.declaredBy(),
+                        queue.ownership());
             }
         }
-        orphans.queueIds().forEach(id -> declareNew(host, id, "queue-", "the declaration of their queue is lost"));
+        orphans.queueIds()
+                .forEach(id -> corrections.declareNew(host, id, "queue-", "the declaration of their queue is lost"));
         List<CommitRecord.Publish> publishes = new ArrayList<>(orphans.copies().values());
         if (!orphans.inDoubt().isEmpty()) {
-            publishes.addAll(placeInDoubt(host, transactionQueue, orphans.inDoubt().values()));
+            publishes.addAll(corrections.placeInDoubt(host, transactionQueue, orphans.inDoubt().values()));
         }
-        commit(publishes, new QueueUpdateRecord());
+        corrections.commit(publishes, new QueueUpdateRecord());
     }
 
     private void rebuildIndexBlocks() throws IOException {
         JournalReplayer replayer = replayers.get();
-        salvage.replay(chunks, replayer);
-        long nextQueueId = replayer.highestQueueId() + 1;
-        for (RebuiltLevel each : IndexRebuilder.run(salvage, replayer)) {
-            RecoveredQueue queue = each.queue();
-            for (IndexBlock block : each.blocks()) {
-                new IndexSection(queue.id(), each.level(), 0, block.position(), new BlockContents(List.of(), List.of()))
-                        .encodeWith(each.takeEntries(block), chunks::add);
-                if (each.derivesOffsets(block)) {
-                    findings.add("RENUMBERED the offsets " + block.firstSequence() + " to " + block.lastSequence()
-                            + " of " + nameOf(queue) + " in the order of the journal");
-                }
-            }
-            rebuilt.computeIfAbsent(queue.id(), _ -> new ArrayList<>()).add(each);
-            if (each.surplus() > 0) {
-                // Nothing tells which messages they are, so all up to the last one count as redelivered.
-                QueueUpdateRecord delivered = new QueueUpdateRecord();
-                delivered.delivered(queue.id(), each.lastPosition());
-                commit(List.of(), delivered);
-            }
-            if (!each.inDoubt().isEmpty()) {
-                commit(placeInDoubt(queue.host(), nextQueueId++, each.inDoubt()), new QueueUpdateRecord());
-            }
+        salvage.replay(corrections.chunks(), replayer);
+        List<RebuiltLevel> levels = IndexRebuilder.run(replayer, Long.MAX_VALUE, salvage::forEachIntactRecord);
+        corrections.replaceBlocks(levels, replayer);
+        for (RebuiltLevel each : levels) {
+            each.blocks().stream().filter(each::derivesOffsets)
+                    .forEach(block -> findings.add("RENUMBERED the offsets " + block.firstSequence() + " to "
+                            + block.lastSequence() + " of " + nameOf(replayer.queue(each.queueId()))
+                            + " in the order of the journal"));
+            rebuilt.computeIfAbsent(each.queueId(), _ -> new ArrayList<>()).add(each);
         }
-    }
-
-    /** Declares a queue for messages whose commit is lost, and returns their publishes to it. */
-    private List<CommitRecord.Publish> placeInDoubt(String host, long queueId,
-            Collection<CommitRecord.Publish> inDoubt) {
-        declareNew(host, queueId, "transactions-", "their transaction may or may not have committed");
-        return inDoubt.stream()
-                .map(each -> new CommitRecord.Publish(each.position(), each.payloadBytes(), each.priority(),
-                        each.bodyBytes(), each.publishedMillis(), Message.NO_TTL, 0, new long[] {queueId}, null))
-                .toList();
     }
 
     private static String nameOf(RecoveredQueue queue) {
@@ -142,20 +112,9 @@ public final class RepairPlan {
         }
     }
 
-    private void declareNew(String host, long id, String kind, String reason) {
-        newQueues.put(id, reason);
-        declare(host, id, new QueueSpec(TopologyRecord.LOST_AND_FOUND + kind + id, true, false, false, Map.of()), null,
-                Ownership.ORDINARY);
-    }
-
-    private void declare(String host, long id, QueueSpec spec, @Nullable String user, Ownership ownership) {
-        byte[] record = TopologyRecord.QueueDeclared.of(host, id, spec, user, ownership).encode();
-        chunks.add(chunk(JournalRecordType.TOPOLOGY, record.length).put(record).flip());
-    }
-
     private void removeLost() throws IOException {
         JournalReplayer replayer = replayers.get();
-        salvage.replay(chunks, replayer);
+        salvage.replay(corrections.chunks(), replayer);
         addCorruptMessages(replayer);
         replayer.retainLive((position, payloadBytes) -> {});
         QueueUpdateRecord removals = new QueueUpdateRecord();
@@ -169,11 +128,12 @@ public final class RepairPlan {
             });
             if (positions.getCount() > 0) {
                 // The declaration must precede the removals.
-                declare(queue.host(), queue.id(), queue.recordedSpec(), queue.declaredBy(), queue.ownership());
+                corrections.declare(queue.host(), queue.id(), queue.recordedSpec(), queue.declaredBy(),
+                        queue.ownership());
             }
             report(queue, positions);
         }
-        commit(List.of(), removals);
+        corrections.commit(List.of(), removals);
     }
 
     /** No checkpoint lists these messages, so only their corrupt records can tell the report which queue lost them. */
@@ -208,27 +168,15 @@ public final class RepairPlan {
         if (salvage.hasGapAfter(0)) {
             findings.addAll(queue.messages().findingsOfGap(nameOf(queue)));
         }
-        if (newQueues.containsKey(queue.id())) {
+        if (corrections.reasonOfNewQueue(queue.id()) instanceof String reason) {
             findings.add("FOUND " + CountFormat.format(intact, "message") + ", placed in " + nameOf(queue) + ": "
-                    + newQueues.get(queue.id()));
+                    + reason);
         }
-    }
-
-    private void commit(List<CommitRecord.Publish> publishes, QueueUpdateRecord updates) {
-        CommitRecord.Publishes encoded = CommitRecord.Publishes.of(publishes);
-        ByteBuffer chunk = chunk(JournalRecordType.COMMIT, CommitRecord.length(encoded, updates));
-        CommitRecord.encode(chunk, encoded, updates);
-        chunks.add(chunk.flip());
-    }
-
-    private static ByteBuffer chunk(int recordType, int payloadBytes) {
-        return ByteBuffer.allocate(2 + payloadBytes).order(ByteOrder.LITTLE_ENDIAN)
-                .put(CheckpointChunkType.REPAIR).put((byte) recordType);
     }
 
     /** The checkpoint chunks for {@link JournalSalvage#rewrite}. */
     public List<ByteBuffer> chunks() {
-        return List.copyOf(chunks);
+        return corrections.chunks();
     }
 
     /** One line for each corrupt range and each affected queue; empty if no data is corrupt or missing. */

@@ -66,6 +66,10 @@ class EveryKindOfDamageTest {
     /** No broker writes these. After a repair, the only checkpoint is the one with its corrections. */
     private static final Set<String> NEVER_WRITTEN = Set.of("chunk RETIRED_ENTRIES", "chunk REPAIR");
 
+    /** The broker starts without a repair if one of these is corrupt: descriptions, mirrors, marks and padding too. */
+    private static final Set<Integer> DISPENSABLE = Set.of(JournalRecordType.INDEX_BLOCK, JournalRecordType.PAGED,
+            JournalDamage.DESCRIPTION, JournalDamage.MIRROR, 253, 255);
+
     private final Map<String, List<Part>> parts = new HashMap<>();
     private final List<String> confirmed = new ArrayList<>();
     private List<Part> records;
@@ -235,7 +239,8 @@ class EveryKindOfDamageTest {
             }
         }
 
-        List<String> delivered = deliverAll(startOrRepair(disk, directory));
+        List<String> delivered = deliverAll(!unreadable && target.file().endsWith(".log")
+                && DISPENSABLE.contains(target.type()) ? original.openOn(disk) : startOrRepair(disk, directory));
 
         required.removeAll(delivered);
         assertThat(required).as("lost beside %s, unreadable: %s", target, unreadable).isEmpty();

@@ -195,22 +195,28 @@ class IndexBlockTest {
         assertThat(client.depth("other")).isZero();
     }
 
-    @Test
-    void shouldWaitAtABlockWithoutAnIntactCopyAndSkipNoMessage() {
+    @ParameterizedTest
+    @ValueSource(booleans = {false, true})
+    void shouldRebuildABlockWithoutAnIntactCopyOnlyIfItsOrderIsKnown(boolean withTransient) {
         start(Map.of());
-        fill(COUNT, IndexBlockTest::plain);
+        fill(COUNT, i -> withTransient ? TestBroker.message("", "q", i + " ".repeat(2000)) : plain(i));
         long position = broker.queue("q").persistence().storedIndexes().getFirst().references().getFirst().position();
         broker.checkpoint();
         JournalDamage.flipAll(broker.disk, JournalDamage.MIRROR);
         JournalDamage.flipRecord(broker.disk, position);
 
         TestConsumer consumer = drain("q");
-        assertThat(consumer.texts()).hasSizeLessThan(COUNT);
-        assertThat(broker.queue("q").backlog().incident()).isEqualTo(BacklogCause.UNREADABLE_INDEX);
-
-        JournalDamage.flipRecord(broker.disk, position);
         pass(6000);
-        assertThat(consumer.texts()).isEqualTo(numbers(0, COUNT));
+        if (withTransient) {
+            assertThat(broker.queue("q").backlog().incident()).isEqualTo(BacklogCause.UNREADABLE_INDEX);
+            JournalDamage.flipRecord(broker.disk, position);
+            pass(6000);
+        }
+
+        assertThat(consumer.texts()).map(String::strip).isEqualTo(numbers(0, COUNT));
+        assertThat(broker.counters().get(Counter.INDEX_BLOCKS_RESTORED)).isEqualTo(withTransient ? 0 : 1);
+        assertThat(broker.queue("q").account().usedBytes()).isZero();
+        assertThat(broker.retainedRecords()).isZero();
     }
 
     @Test

@@ -1,9 +1,11 @@
 package io.sluicemq.broker.engine;
 
 import static io.sluicemq.broker.engine.JournaledTestBroker.persistent;
+import static java.nio.charset.StandardCharsets.ISO_8859_1;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.sluicemq.api.BrokerError;
+import io.sluicemq.api.admin.BacklogCause;
 import io.sluicemq.api.admin.Counter;
 import io.sluicemq.api.consumer.ConsumerSpec;
 import io.sluicemq.api.consumer.Delivery;
@@ -16,9 +18,12 @@ import io.sluicemq.broker.engine.TestBroker.TestClient;
 import io.sluicemq.broker.engine.TestBroker.TestConsumer;
 import io.sluicemq.broker.journal.JournalRecordType;
 import io.sluicemq.broker.queue.index.IndexBlock;
+import io.sluicemq.broker.queue.index.StoredIndex;
 import io.sluicemq.broker.settings.AddressConfigKeys;
 import io.sluicemq.broker.settings.AddressRule;
 import io.sluicemq.broker.settings.AddressSettings;
+import io.sluicemq.store.disk.Disk;
+import io.sluicemq.store.sim.SimulatedDisk;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -27,11 +32,13 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.TimeUnit;
+import java.util.regex.Pattern;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.EnumSource;
 
 /** Damages all index blocks of every kind of queue, whose messages compaction has moved. A leaf has four entries. */
@@ -127,7 +134,7 @@ class IndexDamageTest {
         return sizes;
     }
 
-    private static List<Delivery> drain(TestClient by, String queue) {
+    private List<Delivery> drain(TestClient by, String queue) {
         TestConsumer consumer = new TestConsumer(by) {
             @Override
             public BrokerError checkStream(ConsumerSpec spec, String virtualHost) {
@@ -139,8 +146,9 @@ class IndexDamageTest {
             delivery.settle(Delivery.Outcome.ACCEPTED);
         };
         Map<String, Object> arguments = queue.equals("stream") ? Map.of(ConsumerSpec.STREAM_OFFSET, "first") : Map.of();
-        return by.subscribes(new ConsumerSpec(queue, "tag", false, false, false, 10, false, 0, arguments),
-                consumer).deliveries;
+        by.subscribes(new ConsumerSpec(queue, "tag", false, false, false, 10, false, 0, arguments), consumer);
+        pass(6000); // a failed read is repeated after five seconds
+        return consumer.deliveries;
     }
 
     private static List<String> numbers(Comparator<Integer> order) {
@@ -197,20 +205,39 @@ class IndexDamageTest {
     }
 
     /** The second compaction moves only the older half, so that the positions no longer tell the order. */
-    @Test
-    void shouldRebuildEveryBlockFromTheCopiesIfItsMirrorIsCorruptToo() throws IOException {
+    @ParameterizedTest
+    @EnumSource
+    void shouldRebuildEveryBlockFromTheCopiesIfItsMirrorIsCorruptToo(Finder finder) throws IOException {
         fill();
-        purgeAndCompact("second");
+        if (finder != Finder.COMPACTION) {
+            purgeAndCompact("second");
+        }
         broker.checkpoint();
-        broker.store.close();
         Map<String, Long> sizes = sizes();
         JournalDamage.flipAll(broker.disk, JournalRecordType.INDEX_BLOCK, JournalDamage.MIRROR);
 
-        List<String> findings = JournalDamage.repair(broker.disk, directory);
-        use(broker.crashAndReopen());
+        switch (finder) {
+            case CONSUMER -> {}
+            case START -> {
+                use(broker.crashAndReopen());
+                assertThat(broker.counters().get(Counter.INDEX_BLOCKS_RESTORED)).isPositive();
+                use(broker.crashAndReopen());
+                assertThat(broker.counters().get(Counter.INDEX_BLOCKS_RESTORED)).isZero();
+            }
+            case COMPACTION -> {
+                purgeAndCompact("second");
+                assertThat(broker.counters().get(Counter.INDEX_BLOCKS_RESTORED)).isPositive();
+                use(broker.crashAndReopen());
+            }
+            case REPAIR -> {
+                broker.store.close();
+                assertThat(JournalDamage.repair(broker.disk, directory))
+                        .filteredOn(each -> !each.startsWith("CORRUPT") && !each.startsWith("UNCERTAIN"))
+                        .allMatch(each -> each.matches("REBUILT .* messages")).hasSizeGreaterThanOrEqualTo(8);
+                use(broker.crashAndReopen());
+            }
+        }
 
-        assertThat(findings).filteredOn(each -> !each.startsWith("CORRUPT") && !each.startsWith("UNCERTAIN"))
-                .allMatch(each -> each.matches("REBUILT .* messages")).hasSizeGreaterThanOrEqualTo(8);
         assertThat(sizes()).isEqualTo(sizes);
         // Among equal due times, the rebuilt messages follow the others.
         assertThat(assertReadyUnchangedAndDrainScheduled()).hasSize(COUNT).doesNotHaveDuplicates()
@@ -218,7 +245,7 @@ class IndexDamageTest {
     }
 
     @Test
-    void shouldReportTheAcknowledgedMessagesThatARepairBringsBack() throws IOException {
+    void shouldWaitForARepairThatReportsTheAcknowledgedMessagesThatItBringsBack() throws IOException {
         use(JournaledTestBroker.open(SETUP.withFilters(OddNumbers::new)));
         for (String queue : List.of("q", "kept")) {
             client.declaresDurable(queue, Map.of());
@@ -237,11 +264,15 @@ class IndexDamageTest {
         IntStream.range(0, 40).forEach(_ -> client.publishes(persistent("first", "x".repeat(5000))));
         purgeAndCompact("first");
         broker.checkpoint();
-        broker.store.close();
         JournalDamage.flipAll(broker.disk, JournalRecordType.INDEX_BLOCK, JournalDamage.MIRROR);
+        SimulatedDisk damaged = broker.disk.copy();
 
-        List<String> findings = JournalDamage.repair(broker.disk, directory);
-        use(broker.crashAndReopen());
+        assertThat(drain(client, "q")).hasSizeLessThan(COUNT / 2);
+        assertThat(broker.queue("q").backlog().incident()).isEqualTo(BacklogCause.UNREADABLE_INDEX);
+        assertThat(drain(client, "kept")).hasSize(COUNT);
+
+        List<String> findings = JournalDamage.repair(damaged, directory);
+        use(broker.openOn(damaged));
 
         List<Delivery> all = drain(client, "q");
         assertThat(all.stream().map(TestBroker::text).filter(text -> Integer.parseInt(text) % 2 == 0))
@@ -250,6 +281,105 @@ class IndexDamageTest {
                 .allMatch(Delivery::redelivered);
         assertThat(findings)
                 .anyMatch(each -> each.contains("'q'") && each.contains("; " + (all.size() - COUNT / 2) + " of them"));
+    }
+
+    private void fillQueueAndStream() {
+        use(JournaledTestBroker.open(SETUP));
+        client.declaresDurable("q", Map.of("x-message-ttl", HOUR_MILLIS));
+        client.declaresDurable("stream", Map.of("x-queue-type", "stream"));
+        for (String text : numbers(Comparator.naturalOrder())) {
+            client.publishes(persistent("q", text + " q;" + " ".repeat(100)));
+            client.publishes(persistent("stream", text + " stream;" + " ".repeat(100)));
+        }
+        IntStream.range(0, 3).forEach(_ -> pass(1000));
+        use(broker.stopAndReopen()); // pages all messages
+    }
+
+    private static int numberOf(Delivery delivery) {
+        return Integer.parseInt(TestBroker.text(delivery).split(" ")[0]);
+    }
+
+    @ParameterizedTest
+    @CsvSource({"false, false", "false, true", "true, false", "true, true"})
+    void shouldLoseOnlyTheMessagesInARangeThatCoversBlocksAndTheirMirrors(boolean restart, boolean unreadable) {
+        fillQueueAndStream();
+        String file = JournalDamage.records(broker.disk).getFirst().file();
+        byte[] content = broker.disk.content(file);
+        int from = 12 << 10;
+        int to = 28 << 10;
+        StringBuilder destroyed = new StringBuilder();
+        JournalDamage.records(broker.disk).stream()
+                .filter(each -> each.file().equals(file) && each.offset() < to && each.end() > from)
+                .forEach(each -> destroyed
+                        .append(new String(content, each.offset(), each.end() - each.offset(), ISO_8859_1)));
+        for (int at = from; at < to; at += unreadable ? SimulatedDisk.SECTOR_BYTES : 8) {
+            if (unreadable) {
+                broker.disk.failSector(file, at, true);
+            } else {
+                JournalDamage.flip(broker.disk, file, at);
+            }
+        }
+        if (restart) {
+            use(broker.crashAndReopen());
+        }
+
+        for (String queue : List.of("q", "stream")) {
+            List<Delivery> delivered = drain(client, queue);
+            IntStream.range(0, 6).forEach(_ -> pass(6000));
+            assertThat(delivered).map(IndexDamageTest::numberOf).as(queue).hasSizeLessThan(COUNT)
+                    .isEqualTo(IntStream.range(0, COUNT).boxed().filter(number -> !Pattern
+                            .compile("\\D" + number + " " + queue + ";").matcher(destroyed).find()).toList());
+            assertThat(delivered).allMatch(each -> queue.equals("q") || each.streamOffset() == numberOf(each));
+        }
+        assertThat(broker.counters().get(Counter.INDEX_BLOCKS_RESTORED)).isPositive();
+        assertThat(broker.queue("q").account().usedBytes()).isZero();
+        assertThat(broker.log().segmentUsage()).allMatch(each -> each.retainedRecords() >= 0);
+        use(broker.crashAndReopen());
+        assertThat(client.depth("q")).isZero();
+    }
+
+    /** A reader may keep the segments of the originals, while those of the first copies are deleted. */
+    @Test
+    void shouldRestoreAMessageOnceIfOnlyItsOriginalAndItsSecondCopyRemain() throws IOException {
+        use(JournaledTestBroker.open(SETUP));
+        List.of("q", "first", "second").forEach(queue -> client.declaresDurable(queue, Map.of()));
+        for (String text : numbers(Comparator.naturalOrder())) {
+            client.publishes(persistent("q", text));
+            client.publishes(persistent("first", "x".repeat(1000)));
+        }
+        use(broker.stopAndReopen());
+        SimulatedDisk originals = broker.disk.copy();
+        client.publishes(persistent("second", "x".repeat(12_000)));
+        purgeAndCompact("first");
+        IntStream.range(0, 20).forEach(_ -> client.publishes(persistent("second", "x".repeat(5000))));
+        purgeAndCompact("second");
+        broker.checkpoint();
+        broker.store.close();
+        assertThat(JournalDamage.records(broker.disk)).anyMatch(each -> each.type() == JournalDamage.DESCRIPTION);
+        originals.list().stream().map(Disk.Entry::name).filter(name -> name.endsWith(".log")).limit(3)
+                .filter(name -> !broker.disk.exists(name))
+                .forEach(name -> broker.disk.put(name, originals.content(name)));
+        JournalDamage.flipAll(broker.disk, JournalRecordType.INDEX_BLOCK, JournalDamage.MIRROR);
+
+        JournalDamage.repair(broker.disk, directory);
+        use(broker.crashAndReopen());
+
+        assertThat(drain(client, "q")).map(TestBroker::text).isEqualTo(numbers(Comparator.naturalOrder()));
+    }
+
+    @Test
+    void shouldRepeatTheReplacementOfABlockAfterAFailedRead() {
+        fillQueueAndStream();
+        StoredIndex index = broker.queue("q").persistence().storedIndexes().getFirst();
+        IndexBlock block = index.references().getFirst();
+
+        broker.disk.failReads(true);
+        client.does(() -> broker.queue("q").loop().execute(() -> index.rewrite(block.position(), () -> {})));
+        assertThat(index.references()).contains(block);
+        broker.disk.failReads(false);
+        pass(6000);
+
+        assertThat(index.references()).doesNotContain(block);
     }
 
     private record OddNumbers(String text) implements MessageFilter {

@@ -19,6 +19,7 @@ import java.util.zip.CRC32C;
 /** Finds, damages and repairs the records on a simulated disk. */
 final class JournalDamage {
 
+    static final int DESCRIPTION = 250;
     static final int MIRROR = 251;
     static final int MOVED = 252;
     static final int HEADER_BYTES = 12;

@@ -93,6 +93,7 @@ class ReplicaTest {
         byte[] bytes = disk.content(name);
         switch (how) {
             case "delete" -> disk.delete(name);
+            case "unreadable" -> disk.failSector(name, bytes.length / 2, true);
             case "truncate" -> disk.put(name, Arrays.copyOf(bytes, bytes.length - 1));
             default -> {
                 bytes[bytes.length / 2] ^= 1;
@@ -149,7 +150,8 @@ class ReplicaTest {
     }
 
     @ParameterizedTest
-    @CsvSource({"flip, true", "truncate, true", "delete, true", "flip, false", "truncate, false", "delete, false"})
+    @CsvSource({"flip, true", "truncate, true", "delete, true", "flip, false", "truncate, false", "delete, false",
+        "unreadable, true", "unreadable, false"})
     void shouldRefuseToOpenDamagedFiles(String how, boolean marker) throws IOException {
         writeFile(100);
         damage(marker ? node.meta : node.files, marker ? "marker" : FILE, how);
@@ -158,7 +160,7 @@ class ReplicaTest {
     }
 
     @ParameterizedTest
-    @ValueSource(strings = {"flip", "truncate", "delete"})
+    @ValueSource(strings = {"flip", "truncate", "delete", "unreadable"})
     void shouldFindDamageInTheBackground(String how) throws IOException {
         writeFile(1200 << 10);
         scrub();

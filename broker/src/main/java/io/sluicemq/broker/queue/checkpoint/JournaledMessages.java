@@ -322,18 +322,21 @@ public final class JournaledMessages {
         }
     }
 
-    private void forEachInMemory(Consumer<QueueEntry> each) {
+    /** Visits the resident and the unacknowledged entries, whether or not they have a record. */
+    public void forEachEntry(Consumer<QueueEntry> each) {
         for (QueueEntry entry = unsettled.oldest(); entry != null; entry = entry.next()) {
+            each.accept(entry);
+        }
+        for (int level = 0; level < ready.levels(); level++) {
+            ready.forEachResident(level, each::accept);
+        }
+    }
+
+    private void forEachInMemory(Consumer<QueueEntry> each) {
+        forEachEntry(entry -> {
             if (entry.hasRecord()) {
                 each.accept(entry);
             }
-        }
-        for (int level = 0; level < ready.levels(); level++) {
-            ready.forEachResident(level, entry -> {
-                if (entry.hasRecord()) {
-                    each.accept(entry);
-                }
-            });
-        }
+        });
     }
 }

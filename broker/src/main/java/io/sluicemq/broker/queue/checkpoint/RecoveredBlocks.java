@@ -42,6 +42,15 @@ public final class RecoveredBlocks {
      */
     public record LostBlock(int level, IndexBlock block, long previousSequence) {}
 
+    /** Recovery needs a block that is missing or corrupt. */
+    public static final class LostBlockException extends UncheckedIOException {
+        private static final long serialVersionUID = 1L;
+
+        LostBlockException(CorruptJournalException cause) {
+            super(cause);
+        }
+    }
+
     private final Map<Integer, List<IndexBlock>> byLevel = new TreeMap<>();
     private final Map<Long, List<IndexEntry>> rebuilt = new HashMap<>(0);
     private final RecordSource source;
@@ -123,6 +132,8 @@ public final class RecoveredBlocks {
     private BlockContents read(IndexBlock block) {
         try {
             return BlockContents.ofRecord(block, source.read(block.position(), block.payloadBytes()));
+        } catch (CorruptJournalException e) {
+            throw new LostBlockException(e);
         } catch (IOException e) {
             throw new UncheckedIOException(e);
         }
@@ -142,10 +153,7 @@ public final class RecoveredBlocks {
                         contents.entries().forEach(action);
                         previous = block.isDirectory() ? previous : block.lastSequence();
                     }
-                } catch (UncheckedIOException e) {
-                    if (!(e.getCause() instanceof CorruptJournalException)) {
-                        throw e;
-                    }
+                } catch (LostBlockException e) {
                     lost.add(new LostBlock(level, block, previous));
                     previous = block.lastSequence();
                 }

@@ -139,6 +139,10 @@ public class RecoveredMessages {
         return Math.max(clockOffsetMillis, lastClockMillis - nowEpochMillis);
     }
 
+    public void setClockOffsetMillis(long offsetMillis) {
+        clockOffsetMillis = offsetMillis;
+    }
+
     /** Marks a message that may be in the checkpoint although a later record publishes it. */
     public void markPossibleDuplicate(long position) {
         possibleDuplicates.add(position);

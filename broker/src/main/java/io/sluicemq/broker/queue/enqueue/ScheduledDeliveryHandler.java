@@ -94,6 +94,10 @@ public final class ScheduledDeliveryHandler {
         return nextArrivalOrder;
     }
 
+    public long takeArrivalOrder() {
+        return nextArrivalOrder++;
+    }
+
     public long sizeBytes() {
         return sizeBytes;
     }

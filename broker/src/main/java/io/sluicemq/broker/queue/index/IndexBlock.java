@@ -28,9 +28,9 @@ public record IndexBlock(
     /** Sums over index entries. {@code expiring} counts those with an expiry time. */
     public record Totals(long entries, long portionBytes, long headerBytes, long bodyBytes, long expiring) {
 
-        static final Totals NONE = new Totals(0, 0, 0, 0, 0);
+        public static final Totals NONE = new Totals(0, 0, 0, 0, 0);
 
-        static Totals of(List<IndexEntry> all, boolean durableOnly) {
+        public static Totals of(List<IndexEntry> all, boolean durableOnly) {
             long entries = 0;
             long portionBytes = 0;
             long headerBytes = 0;
@@ -48,7 +48,7 @@ public record IndexBlock(
             return new Totals(entries, portionBytes, headerBytes, bodyBytes, expiring);
         }
 
-        Totals plus(Totals other, int sign) {
+        public Totals plus(Totals other, int sign) {
             return new Totals(entries + sign * other.entries, portionBytes + sign * other.portionBytes,
                     headerBytes + sign * other.headerBytes, bodyBytes + sign * other.bodyBytes,
                     expiring + sign * other.expiring);
@@ -74,7 +74,7 @@ public record IndexBlock(
         return durable.entries > 0;
     }
 
-    boolean hasTransient() {
+    public boolean hasTransient() {
         return totals.entries > durable.entries;
     }
 

@@ -26,8 +26,13 @@ public record IndexEntry(
     }
 
     /** Returns when the message expires or, if that is earlier, when a scheduled one becomes ready. */
-    long dueAtMillis() {
+    public long dueAtMillis() {
         return notBeforeMillis == 0 ? expiresAtMillis : Math.min(notBeforeMillis, expiresAtMillis);
+    }
+
+    public IndexEntry numbered(long number) {
+        return new IndexEntry(number, location, portion, headerBytes, bodyBytes, expiresAtMillis, level,
+                notBeforeMillis);
     }
 
     public IndexEntry movedTo(long position) {

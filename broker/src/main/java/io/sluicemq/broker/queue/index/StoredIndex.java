@@ -232,7 +232,7 @@ public abstract class StoredIndex {
         }
         removeBlock(index);
         store.onBlockRemoved(block);
-        if (block.isDirectory()) {
+        if (block.isDirectory() && contents.entries().isEmpty()) { // a rebuilt directory has entries instead
             for (IndexBlock each : contents.blocks()) {
                 insertBlock(index++, each);
             }
@@ -322,12 +322,21 @@ public abstract class StoredIndex {
         return best;
     }
 
-    /** Loads and releases the block at a position, if the index has it. The listener may run at once. */
-    public final void rewrite(long position, ResultListener listener) {
+    /**
+     * Loads and releases the block at a position, if the index has it. A failed read is repeated, and {@code onDone} may
+     * run at once.
+     */
+    public final void rewrite(long position, Runnable onDone) {
         Predicate<IndexBlock> isTarget = block -> block.position() == position;
         releaseLoaded(isTarget);
         new Search(block -> isTarget.test(block) || (block.isDirectory() && block.overlaps(position, position)),
-                (block, _) -> isTarget.test(block), listener).next();
+                (block, _) -> isTarget.test(block), succeeded -> {
+                    if (succeeded) {
+                        onDone.run();
+                    } else {
+                        store.loop().schedule(IndexBlockStore.RETRY_NANOS, () -> rewrite(position, onDone));
+                    }
+                }).next();
     }
 
     // ---- compaction
@@ -364,6 +373,11 @@ public abstract class StoredIndex {
                         store.loop().schedule(IndexBlockStore.RETRY_NANOS, () -> completeMove(onDone));
                     }
                 }).next();
+    }
+
+    /** Returns whether the blocks may still have positions from which compaction has moved their messages. */
+    public final boolean hasPendingMove() {
+        return move != null;
     }
 
     private static boolean isAffected(BlockContents contents, Move move) {
