@@ -3,6 +3,7 @@ package io.sluicemq.cluster.storage;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.sluicemq.store.disk.DiskFile;
 import io.sluicemq.store.replica.LogPosition;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -86,6 +87,20 @@ class RaftDirectoryTest {
             Files.write(file, intact);
         }
         directory.recover(LogPosition.NONE);
+    }
+
+    /** A file returns these bytes for a sector that it cannot read. */
+    @Test
+    void shouldNotTakeAnUnreadableSectorForATornTail() throws IOException {
+        for (Path file : List.of(current.resolve("log_0-2"), open, current.resolve("raft-meta"))) {
+            byte[] intact = Files.readAllBytes(file);
+            byte[] unreadable = new byte[intact.length];
+            Arrays.fill(unreadable, DiskFile.UNREADABLE_BYTE);
+            Files.write(file, unreadable);
+            assertCorrupt();
+            assertThat(file).hasBinaryContent(unreadable);
+            Files.write(file, intact);
+        }
     }
 
     @Test
