@@ -18,7 +18,6 @@ import java.util.UUID;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.CopyOnWriteArrayList;
-import java.util.concurrent.Executor;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
@@ -404,9 +403,9 @@ public final class Journal {
         return new SegmentRecordSource(disk, segments, journalId(), this::onRestored);
     }
 
-    /** Runs tasks that read many {@link #records}, one at a time. A task must end soon after the journal is closed. */
-    public Executor backgroundReader() {
-        return backgroundReader;
+    /** Runs a task that reads many {@link #records}, after the earlier ones. It must end soon after the journal is closed. */
+    public void readInBackground(Runnable task) {
+        backgroundReader.execute(task);
     }
 
     /** Tells the {@linkplain #setReadFailureListener listener} of a corrupt record that the caller has found. */

@@ -84,7 +84,7 @@ final class LostIndexBlocks {
         });
         storage.whenDurable(() -> {
             long end = journal.durable();
-            journal.backgroundReader().execute(() -> storage.loop().execute(run(rebuild, pin, end, releasedMeanwhile)));
+            journal.readInBackground(() -> storage.loop().execute(run(rebuild, pin, end, releasedMeanwhile)));
         });
     }
 
