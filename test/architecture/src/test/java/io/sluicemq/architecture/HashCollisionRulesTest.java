@@ -131,6 +131,9 @@ class HashCollisionRulesTest {
                         && type.getActualTypeArguments()[0] == key)) {
             return true;
         }
+        if (key.getSuperclass() != null && key.getSuperclass().getName().equals("io.netty.channel.AbstractChannel")) {
+            return true; // its final hashCode is that of a random ID
+        }
         return hasIdentityHash(key) || key.getName().startsWith("java.net.")
                 || key.getName().startsWith("org.apache.ratis.")
                 || key.getName().startsWith("com.nimbusds."); // peers of the cluster, and algorithms
