@@ -1,5 +1,9 @@
 package io.sluicemq.benchmark;
 
+import io.sluicemq.testkit.TcpProxy;
+import io.sluicemq.testkit.TestCertificates;
+import java.util.HashMap;
+import java.io.Closeable;
 import java.io.IOException;
 import java.io.InputStream;
 import java.net.URI;
@@ -24,8 +28,13 @@ final class BenchmarkCluster {
     private static final int PORTS_PER_NODE = 5;
     private static final JsonMapper JSON = new JsonMapper();
 
+    /** The way from one node to a port of another, which is given by its offset from the AMQP port. */
+    private record Route(int from, int to, int offset) {}
+
     private final ProcessSandbox sandbox;
     private final Path launcher;
+    private final String tls;
+    private final Map<Route, TcpProxy> proxies = new HashMap<>();
     private final Process[] processes = new Process[NODES];
 
     /** Below the ephemeral range, so that no outgoing connection takes the port of a stopped node. */
@@ -46,8 +55,31 @@ final class BenchmarkCluster {
      */
     BenchmarkCluster(ProcessSandbox sandbox, Path launcher, Duration roundTrip)
             throws BenchmarkTargetException, InterruptedException {
+        this(sandbox, launcher, roundTrip, "", false);
+    }
+
+    /** @param partitionable whether all traffic between the nodes passes through proxies, for {@link #isolate} */
+    static BenchmarkCluster withTls(ProcessSandbox sandbox, Path launcher, boolean partitionable)
+            throws BenchmarkTargetException, InterruptedException {
+        TestCertificates certificates = TestCertificates.in(sandbox.directory());
+        String tls = ", tls: {certificate: '%s', key: '%s', ca: '%s'}".formatted(
+                certificates.certificate("server"), certificates.key("server"), certificates.certificate("ca"));
+        return new BenchmarkCluster(sandbox, launcher, Duration.ZERO, tls, partitionable);
+    }
+
+    private BenchmarkCluster(
+            ProcessSandbox sandbox, Path launcher, Duration roundTrip, String tls, boolean partitionable)
+            throws BenchmarkTargetException, InterruptedException {
         this.sandbox = sandbox;
         this.launcher = launcher;
+        this.tls = tls;
+        for (int from = 0; partitionable && from < NODES; from++) {
+            for (int to = 0; to < NODES; to++) {
+                for (int offset = 2; from != to && offset < PORTS_PER_NODE; offset++) {
+                    startProxy(new Route(from, to, offset));
+                }
+            }
+        }
         for (int node = 0; node < NODES; node++) {
             consensusPorts[node] = roundTrip.isZero() ? port(node) + 2 : startProxy(port(node) + 2, roundTrip);
         }
@@ -69,6 +101,39 @@ final class BenchmarkCluster {
         }
     }
 
+    private void startProxy(Route route) throws BenchmarkTargetException {
+        try {
+            TcpProxy proxy = TcpProxy.to(port(route.to) + route.offset);
+            sandbox.<Closeable>closeLater(proxy::close);
+            proxies.put(route, proxy);
+        } catch (IOException e) {
+            throw new BenchmarkTargetException("cannot start a proxy: " + e.getMessage(), e);
+        }
+    }
+
+    private int port(Route route) {
+        if (proxies.containsKey(route)) {
+            return proxies.get(route).port();
+        }
+        return route.offset == 2 && route.from != route.to ? consensusPorts[route.to] : port(route.to) + route.offset;
+    }
+
+    /** Starts or ends the loss of all packets between a node and the others, if the cluster is partitionable. */
+    void isolate(int node, boolean isolated) {
+        proxies.forEach((route, proxy) -> {
+            if (route.from == node || route.to == node) {
+                if (!isolated) {
+                    proxy.reset();
+                }
+                proxy.partition(isolated, isolated);
+            }
+        });
+    }
+
+    Path log(int node) {
+        return sandbox.log(name(node));
+    }
+
     private static String name(int node) {
         return "n" + node;
     }
@@ -85,21 +150,42 @@ final class BenchmarkCluster {
     void start(int node) throws BenchmarkTargetException {
         String nodes = IntStream.range(0, NODES)
                 .mapToObj(each -> "%s: {host: 127.0.0.1, port: %d, transfer-port: %d, forward-port: %d}".formatted(
-                        name(each), each == node ? port(each) + 2 : consensusPorts[each], port(each) + 3,
-                        port(each) + 4))
+                        name(each), port(new Route(node, each, 2)), port(new Route(node, each, 3)),
+                        port(new Route(node, each, 4))))
                 .collect(Collectors.joining(", "));
         Path config = sandbox.write(name(node) + ".yaml", """
                 data: %s
                 listeners: {amqp: {port: %d}}
                 http: {port: %d}
-                cluster: {node: %s, nodes: {%s}}
-                """.formatted(name(node), port(node), port(node) + 1, name(node), nodes));
+                cluster: {node: %s, nodes: {%s}%s}
+                """.formatted(name(node), port(node), port(node) + 1, name(node), nodes, tls));
         List<String> serve = List.of(launcher.toString(), "serve", "--config", config.toString());
         processes[node] = sandbox.start(name(node), sandbox.directory(), Map.of(), serve);
     }
 
     void kill(int node) throws InterruptedException {
         processes[node].destroyForcibly().waitFor();
+    }
+
+    /** Sends SIGTERM, and does not wait. */
+    void terminate(int node) {
+        processes[node].destroy();
+    }
+
+    /** Lets the leader choose its successor. The command line would take processor time from the nodes. */
+    void transfer(int leader) throws IOException {
+        URLConnection request = request(leader, "/api/cluster/transfer");
+        request.setRequestProperty("Content-Type", "application/json");
+        request.setDoOutput(true);
+        request.getOutputStream().write(new byte[] {'{', '}'});
+        request.getInputStream().close();
+    }
+
+    private URLConnection request(int node, String path) throws IOException {
+        URLConnection request = URI.create("http://127.0.0.1:" + (port(node) + 1) + path).toURL().openConnection();
+        request.setReadTimeout(30_000);
+        request.setRequestProperty("Authorization", "Basic Z3Vlc3Q6Z3Vlc3Q="); // guest:guest
+        return request;
     }
 
     /** Waits until all nodes are up to date and accept clients, and returns the leader. */
@@ -128,14 +214,8 @@ final class BenchmarkCluster {
     }
 
     private JsonNode status(int node) {
-        try {
-            URLConnection request =
-                    URI.create("http://127.0.0.1:" + (port(node) + 1) + "/api/cluster").toURL().openConnection();
-            request.setReadTimeout(10_000);
-            request.setRequestProperty("Authorization", "Basic Z3Vlc3Q6Z3Vlc3Q="); // guest:guest
-            try (InputStream body = request.getInputStream()) {
-                return JSON.readTree(body.readAllBytes());
-            }
+        try (InputStream body = request(node, "/api/cluster").getInputStream()) {
+            return JSON.readTree(body.readAllBytes());
         } catch (IOException notReady) {
             return JSON.createObjectNode();
         }

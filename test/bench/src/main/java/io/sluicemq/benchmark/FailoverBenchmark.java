@@ -1,153 +1,252 @@
 package io.sluicemq.benchmark;
 
-import com.rabbitmq.client.AMQP;
+import java.io.IOException;
+import java.io.OutputStream;
+import java.net.Socket;
+import java.time.ZoneId;
+import java.nio.charset.StandardCharsets;
 import com.rabbitmq.client.Channel;
 import com.rabbitmq.client.Connection;
 import com.rabbitmq.client.ConnectionFactory;
 import com.rabbitmq.client.MessageProperties;
-import com.rabbitmq.client.ShutdownSignalException;
 import com.rabbitmq.client.impl.AMQImpl;
-import com.rabbitmq.client.impl.Frame;
 import io.sluicemq.cli.UsageErrorHandler;
 import java.io.BufferedOutputStream;
 import java.io.ByteArrayOutputStream;
 import java.io.DataOutputStream;
-import java.io.IOException;
-import java.net.Socket;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.time.LocalTime;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.EnumSet;
+import java.util.List;
+import java.util.Locale;
+import java.util.Map;
+import java.util.Set;
 import java.util.concurrent.Callable;
 import java.util.concurrent.TimeUnit;
-import java.util.concurrent.TimeoutException;
 import java.util.concurrent.atomic.AtomicReference;
 import picocli.CommandLine;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 
-/** {@code test/run failover}: measures the time from SIGKILL of a cluster's leader to the next confirm. */
+/**
+ * {@code test/run failover}: measures the longest gap between confirms when the leader of a cluster changes. One client
+ * starts on the leader and one on a follower. The former leader is restarted after each sample, so the successor has
+ * never led.
+ */
 @Command(
         name = "failover",
         sortOptions = false,
         showDefaultValues = true,
-        description = "Measure failover with an empty queue and with a backlog. Use an idle machine.",
-        footer = {"", "Exit code: 1 if a failover exceeds 3 s, or 5 s with the backlog; 2 on usage errors."})
+        description = "Measure failovers with default settings and TLS between the nodes. Use an idle machine.",
+        footer = {"", "Exit code: 1 if a median exceeds its target; 2 on usage errors."})
 public final class FailoverBenchmark implements Callable<Integer> {
-    private static final String QUEUE = "backlog";
     private static final Duration TIMEOUT = Duration.ofMinutes(2);
+    private static final Duration SETTLE_TIME = Duration.ofSeconds(1);
+    private static final int MESSAGES_PER_QUEUE = 20;
+
+    /** In the order of execution. A row keeps the queues and messages of those before it. */
+    enum Row {
+        TRANSFER(500),
+        SIGTERM(500),
+        KILL(1_000),
+        /** A transfer with many idle connections, until each has a confirm again. */
+        CONNECTIONS(3_000),
+        /** SIGTERM with many queues. */
+        QUEUES(1_500),
+        /** The leader's packets to and from the other nodes are lost. It has a cluster of its own, with proxies. */
+        PARTITION(2_000),
+        /** SIGKILL with many messages. It has a cluster of its own. */
+        BACKLOG(5_000);
+
+        private final int targetMillis;
+
+        Row(int targetMillis) {
+            this.targetMillis = targetMillis;
+        }
+    }
 
     @Option(names = {"-h", "--help"}, usageHelp = true, description = "Show this help message and exit.")
     private boolean help;
 
-    @Option(names = "--messages", paramLabel = "N", description = "Persistent messages in the backlog.")
+    @Option(names = "--rows", split = ",", paramLabel = "ROW", description = "Any of ${COMPLETION-CANDIDATES}.")
+    private List<Row> rows = List.copyOf(EnumSet.range(Row.TRANSFER, Row.PARTITION));
+
+    @Option(names = "--repeats", paramLabel = "N", description = "Samples of each row.")
+    private int repeats = 5;
+
+    @Option(names = "--connections", paramLabel = "N", description = "Connections of the row CONNECTIONS.")
+    private int connections = 1_000;
+
+    @Option(names = "--queues", paramLabel = "N", description = "Queues of the row QUEUES, with 20 messages each.")
+    private int queues = 10_000;
+
+    @Option(names = "--messages", paramLabel = "N", description = "Messages of the row BACKLOG.")
     private int messages = 10_000_000;
 
-    @Option(names = "--size", paramLabel = "BYTES", description = "Body size, from 1 to 4,000.")
+    @Option(names = "--size", paramLabel = "BYTES", description = "Body size of stored messages, from 1 to 4,000.")
     private int size = 100;
 
-    @Option(names = "--repeats", paramLabel = "N", description = "Failovers of each kind.")
-    private int repeats = 3;
+    @Option(names = "--logs", description = "Print what the nodes log during each sample.")
+    private boolean logs;
 
     private long confirmed;
+    private boolean missed;
 
     /** The system property {@code sluicemq.checkout} locates the source tree. */
     public static void main(String[] arguments) {
         System.exit(new CommandLine(new FailoverBenchmark())
                 .setParameterExceptionHandler(new UsageErrorHandler())
+                .setCaseInsensitiveEnumValuesAllowed(true)
                 .execute(arguments));
     }
 
     @Override
     public Integer call() throws Exception {
-        if (messages < 0 || size < 1 || size > 4_000 || repeats < 1) {
+        if (Math.min(messages, Math.min(queues, connections)) < 0 || size < 1 || size > 4_000 || repeats < 1) {
             throw new CommandLine.ParameterException(new CommandLine(this), "an option is out of range");
         }
         System.out.println(MachineInfo.description());
         MachineInfo.busy().ifPresent(System.out::println);
+        measureOnOneCluster(EnumSet.range(Row.TRANSFER, Row.QUEUES));
+        measureOnOneCluster(EnumSet.of(Row.PARTITION));
+        measureOnOneCluster(EnumSet.of(Row.BACKLOG));
+        return missed ? 1 : 0;
+    }
+
+    private void measureOnOneCluster(Set<Row> group) throws Exception {
+        group.retainAll(rows);
+        if (group.isEmpty()) {
+            return;
+        }
         var target = new SluiceMqTarget(Path.of(System.getProperty("sluicemq.checkout", "")).toAbsolutePath());
         try (var sandbox = new ProcessSandbox()) {
             Runtime.getRuntime().addShutdownHook(new Thread(sandbox::close));
             target.prepare(sandbox);
-            var cluster = new BenchmarkCluster(sandbox, target.launcher(), Duration.ZERO);
-            long empty = measure(cluster, 0);
-            long deep = measure(cluster, messages);
-            System.out.printf("Slowest: %,d ms empty (target 3,000), %,d ms with the backlog (5,000)%n", empty, deep);
-            return empty <= 3_000 && deep <= 5_000 ? 0 : 1;
+            var cluster = BenchmarkCluster.withTls(sandbox, target.launcher(), group.contains(Row.PARTITION));
+            confirmed = 0;
+            for (Row row : group) {
+                fill(cluster.port(cluster.awaitLeader()), row == Row.QUEUES ? queues : 0,
+                        row == Row.BACKLOG ? messages : 0);
+                measure(cluster, row);
+            }
         }
     }
 
-    /** Returns the slowest failover in milliseconds. */
-    private long measure(BenchmarkCluster cluster, int backlog) throws Exception {
-        fill(cluster.port(cluster.awaitLeader()), backlog);
-        long slowest = 0;
+    private void measure(BenchmarkCluster cluster, Row row) throws Exception {
+        long[] millis = new long[repeats];
+        int failedAttempts = 0;
         for (int i = 0; i < repeats; i++) {
             int leader = cluster.awaitLeader();
-            long start = System.nanoTime();
-            cluster.kill(leader);
-            long end = awaitConfirm(cluster.port((leader + 1) % BenchmarkCluster.NODES));
-            long millis = TimeUnit.NANOSECONDS.toMillis(end - start);
-            System.out.printf("%,12d messages: %,6d ms%n", backlog, millis);
-            slowest = Math.max(slowest, millis);
-            cluster.start(leader);
-        }
-        return slowest;
-    }
-
-    /** Reconnects until a publish is confirmed, and returns the {@link System#nanoTime} of the confirm. */
-    private long awaitConfirm(int port) throws Exception {
-        for (long start = System.nanoTime();; Thread.sleep(20)) {
-            try (Connection connection = factory(port).newConnection()) {
-                return publishAndVerify(connection.createChannel());
-            } catch (IOException | TimeoutException | ShutdownSignalException e) {
-                if (System.nanoTime() - start > TIMEOUT.toNanos()) {
-                    throw e;
+            List<FailoverClient> clients = new ArrayList<>();
+            try {
+                int idle = row == Row.CONNECTIONS ? connections : 0;
+                for (int n = 0; n < 2 + idle; n++) {
+                    clients.add(new FailoverClient(cluster::port, (leader + n) % BenchmarkCluster.NODES, n >= 2));
+                }
+                millis[i] = sample(cluster, row, leader, clients);
+                failedAttempts += clients.stream().mapToInt(FailoverClient::failedAttempts).sum();
+            } finally {
+                for (FailoverClient client : clients) {
+                    client.close();
+                    confirmed += client.confirms();
                 }
             }
+            cluster.kill(leader);
+            cluster.isolate(leader, false);
+            cluster.start(leader);
         }
+        fill(cluster.port(cluster.awaitLeader()), 0, 0);
+        long[] sorted = Arrays.stream(millis).sorted().toArray();
+        long median = (sorted[(repeats - 1) / 2] + sorted[repeats / 2]) / 2;
+        missed |= median > row.targetMillis;
+        System.out.printf("%-12s median %,6d ms, target %,5d ms, samples %s, %,d failed connection attempts%n",
+                row.name().toLowerCase(Locale.ROOT), median, row.targetMillis, Arrays.toString(millis), failedAttempts);
     }
 
-    private long publishAndVerify(Channel channel) throws Exception {
-        channel.confirmSelect();
-        channel.basicPublish("", QUEUE, MessageProperties.MINIMAL_PERSISTENT_BASIC, new byte[size]);
-        channel.waitForConfirmsOrDie(TIMEOUT.toMillis());
-        long now = System.nanoTime();
-        long depth = channel.messageCount(QUEUE);
-        if (depth < ++confirmed) {
-            throw new BenchmarkTargetException("the queue has " + depth + " of " + confirmed + " messages");
+    /** Returns the longest gap of any client in milliseconds. */
+    private long sample(BenchmarkCluster cluster, Row row, int leader, List<FailoverClient> clients) throws Exception {
+        awaitConnected(clients);
+        Thread.sleep(SETTLE_TIME);
+        long[] logged = new long[BenchmarkCluster.NODES];
+        for (int node = 0; node < logged.length; node++) {
+            logged[node] = Files.size(cluster.log(node));
         }
-        return now;
+        LocalTime start = LocalTime.now(ZoneId.systemDefault());
+        clients.forEach(FailoverClient::reset);
+        switch (row) {
+            case TRANSFER, CONNECTIONS -> cluster.transfer(leader);
+            case SIGTERM, QUEUES -> cluster.terminate(leader);
+            case KILL, BACKLOG -> cluster.kill(leader);
+            case PARTITION -> cluster.isolate(leader, true);
+        }
+        awaitConnected(clients);
+        LocalTime end = LocalTime.now(ZoneId.systemDefault());
+        // The first confirm may precede a pause of the new leader, such as for starting its queues.
+        Thread.sleep(SETTLE_TIME.dividedBy(2));
+        for (int node = 0; logs && node < logged.length; node++) {
+            byte[] log = Files.readAllBytes(cluster.log(node));
+            System.out.printf("%s from %s to %s, node %d:%n%s", row, start, end, node,
+                    new String(log, (int) logged[node], log.length - (int) logged[node], StandardCharsets.UTF_8));
+        }
+        return TimeUnit.NANOSECONDS
+                .toMillis(clients.stream().mapToLong(FailoverClient::longestGapNanos).max().orElseThrow());
     }
 
-    /** Writes the frames directly, because the client's system call per message would dominate the run. */
-    private void fill(int port, int count) throws Exception {
-        var socket = new AtomicReference<Socket>();
-        ConnectionFactory factory = factory(port);
-        factory.setSocketConfigurator(socket::set);
-        try (Connection connection = factory.newConnection()) {
-            Channel channel = connection.createChannel(1);
-            channel.queueDeclare(QUEUE, true, false, false, null);
-            var publish = new ByteArrayOutputStream();
-            var frames = new DataOutputStream(publish);
-            new AMQImpl.Basic.Publish(0, "", QUEUE, false, false).toFrame(1).writeTo(frames);
-            MessageProperties.MINIMAL_PERSISTENT_BASIC.toFrame(1, size).writeTo(frames);
-            var body = new Frame(AMQP.FRAME_BODY, 1);
-            body.getOutputStream().write(new byte[size]);
-            body.writeTo(frames);
-            // Each write holds whole frames, so the client's heartbeats can go between them.
-            var out = new BufferedOutputStream(socket.get().getOutputStream(), 1 << 16);
-            for (int i = 0; i < count; i++) {
-                publish.writeTo(out);
+    private static void awaitConnected(List<FailoverClient> clients) throws Exception {
+        for (long start = System.nanoTime(); !clients.stream().allMatch(FailoverClient::hasConnected); Thread.sleep(20)) {
+            if (System.nanoTime() - start > TIMEOUT.toNanos()) {
+                throw new BenchmarkTargetException("a client received no confirm in " + TIMEOUT.toSeconds() + " s");
             }
-            out.flush();
-            confirmed += count;
-            publishAndVerify(channel);
         }
     }
 
-    private static ConnectionFactory factory(int port) {
+    /**
+     * Adds queues and a backlog, and checks that no confirmed message is missing. It writes the frames directly, because
+     * the client's system call per message would dominate the run.
+     */
+    private void fill(int port, int queueCount, int backlog) throws Exception {
+        var socket = new AtomicReference<Socket>();
         var factory = new ConnectionFactory();
         factory.setHost("127.0.0.1");
         factory.setPort(port);
         factory.setAutomaticRecoveryEnabled(false);
-        return factory;
+        factory.setSocketConfigurator(socket::set);
+        try (Connection connection = factory.newConnection()) {
+            Channel channel = connection.createChannel(1);
+            channel.queueDeclare(FailoverClient.QUEUE, true, false, false, null);
+            // Each write holds whole frames, so the client's heartbeats can go between them.
+            var out = new BufferedOutputStream(socket.get().getOutputStream(), 1 << 16);
+            for (int i = 0; i < queueCount; i++) {
+                var declare = new ByteArrayOutputStream();
+                new AMQImpl.Queue.Declare(0, "queue-" + i, false, true, false, false, true, Map.of()).toFrame(1)
+                        .writeTo(new DataOutputStream(declare));
+                declare.writeTo(out);
+            }
+            for (int i = 0; i < queueCount; i++) {
+                publish(out, "queue-" + i, MESSAGES_PER_QUEUE);
+            }
+            publish(out, FailoverClient.QUEUE, backlog);
+            out.flush();
+            channel.confirmSelect();
+            channel.basicPublish("", FailoverClient.QUEUE, MessageProperties.MINIMAL_PERSISTENT_BASIC, new byte[size]);
+            channel.waitForConfirmsOrDie(TIMEOUT.toMillis());
+            confirmed += backlog + 1;
+            long depth = channel.messageCount(FailoverClient.QUEUE);
+            if (depth < confirmed) {
+                throw new BenchmarkTargetException("the queue has " + depth + " of " + confirmed + " messages");
+            }
+        }
+    }
+
+    private void publish(OutputStream out, String queue, int count) throws IOException {
+        var frames = new ByteArrayOutputStream();
+        FailoverClient.writePublish(new DataOutputStream(frames), queue, size);
+        for (int i = 0; i < count; i++) {
+            frames.writeTo(out);
+        }
     }
 }
