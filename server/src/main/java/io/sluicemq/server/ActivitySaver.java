@@ -46,15 +46,22 @@ final class ActivitySaver {
     void start() {
         try {
             if (runtime.settings().documents().read(DOCUMENT) instanceof byte[] content) {
-                ActivityDocument past = JsonMapper.shared().readValue(content, ActivityDocument.class);
-                List<BrokerEvent> events = past.events().stream().map(ActivityDocument.Event::toEvent).toList();
-                engine.await(_ -> engine.operations().restoreActivity(past.blocking(), events),
-                        "restoring the recent activity");
+                restore(engine, content);
             }
         } catch (IOException | RuntimeException e) {
             LogEvent.HISTORY_NOT_STORED.log(LOG, "Cannot restore {}: {}", DOCUMENT, e.toString());
         }
         thread.start();
+    }
+
+    static void restore(EngineRuntime engine, byte[] content) {
+        ActivityDocument past = JsonMapper.shared().readValue(content, ActivityDocument.class);
+        List<BrokerEvent> events = past.events().stream().map(ActivityDocument.Event::toEvent).toList();
+        engine.await(_ -> engine.operations().restoreActivity(past.blocking(), events), "restoring the recent activity");
+    }
+
+    static String encode(BlockingEpisodes blocking, List<BrokerEvent> events) {
+        return JsonMapper.shared().writeValueAsString(ActivityDocument.of(blocking, events, System.currentTimeMillis()));
     }
 
     private void run() {
@@ -81,8 +88,7 @@ final class ActivitySaver {
                     .mapToInt(BrokerEvent::hashCode).sum()
                     + blocking.episodes().stream().mapToInt(Object::hashCode).sum();
             if (hash != savedHash) {
-                String text = JsonMapper.shared()
-                        .writeValueAsString(ActivityDocument.of(blocking, events, System.currentTimeMillis()));
+                String text = encode(blocking, events);
                 intervalMillis = Math.max(MIN_INTERVAL_MILLIS, text.length() / BYTES_PER_MILLI);
                 runtime.settings().documents().put(DOCUMENT, text);
                 savedHash = hash;

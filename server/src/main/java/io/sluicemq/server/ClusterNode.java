@@ -85,23 +85,6 @@ final class ClusterNode implements ClusterListener {
             stopping = cluster == null;
             started.complete(null);
         }
-        submit(this::warmUp);
-    }
-
-    /** Starts and discards an empty engine, so that a failover does not wait for its classes to load. */
-    private void warmUp() {
-        try (DataDirectory temporary = DataDirectory.createTemporary()) {
-            EngineRuntime engine = EngineRuntime.open(temporary, runtime.effectiveConfig());
-            try {
-                runtime.startEngine(engine, runtime.effectiveConfig(), _ -> {});
-                engine.applyLinks(List.of());
-                engine.closeConnections(STOPPING, Duration.ZERO, List.of());
-            } finally {
-                engine.close();
-            }
-        } catch (DataDirectoryException | IOException e) {
-            LOG.debug("Cannot load the engine in advance; the first failover takes longer", e);
-        }
     }
 
     NettyLoopGroup loops() {

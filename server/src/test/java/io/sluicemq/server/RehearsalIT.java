@@ -1,0 +1,16 @@
+package io.sluicemq.server;
+
+import static org.assertj.core.api.Assertions.assertThatNoException;
+
+import java.time.Duration;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+
+/** A node only logs a failed rehearsal, so this test notices if a protocol no longer accepts its recorded client. */
+@Tag("full")
+class RehearsalIT {
+    @Test
+    void shouldDeliverAMessageInEveryProtocol() {
+        assertThatNoException().isThrownBy(() -> new Rehearsal(Duration.ofMinutes(1)).run());
+    }
+}
