@@ -57,11 +57,13 @@ final class ActivitySaver {
     static void restore(EngineRuntime engine, byte[] content) {
         ActivityDocument past = JsonMapper.shared().readValue(content, ActivityDocument.class);
         List<BrokerEvent> events = past.events().stream().map(ActivityDocument.Event::toEvent).toList();
-        engine.await(_ -> engine.operations().restoreActivity(past.blocking(), events), "restoring the recent activity");
+        engine.await(_ -> engine.operations().restoreActivity(past.blocking(), events),
+                "restoring the recent activity");
     }
 
     static String encode(BlockingEpisodes blocking, List<BrokerEvent> events) {
-        return JsonMapper.shared().writeValueAsString(ActivityDocument.of(blocking, events, System.currentTimeMillis()));
+        return JsonMapper.shared()
+                .writeValueAsString(ActivityDocument.of(blocking, events, System.currentTimeMillis()));
     }
 
     private void run() {

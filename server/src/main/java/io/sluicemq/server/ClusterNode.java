@@ -11,8 +11,6 @@ import io.sluicemq.cluster.RatisCluster;
 import io.sluicemq.management.http.LeaderForwarder;
 import io.sluicemq.server.config.ClusterConfig;
 import io.sluicemq.server.config.ClusterConfigKeys;
-import io.sluicemq.server.data.DataDirectory;
-import io.sluicemq.server.data.DataDirectoryException;
 import io.sluicemq.store.replica.Epoch;
 import io.sluicemq.transport.NettyLoopGroup;
 import io.sluicemq.transport.SocketIoBackend;

@@ -13,11 +13,9 @@ import io.sluicemq.server.config.format.ConfigException;
 import io.sluicemq.server.data.DataDirectory;
 import io.sluicemq.server.data.DataDirectoryException;
 import io.sluicemq.server.users.UserRegistry;
-import io.sluicemq.transport.ListenException;
 import io.sluicemq.transport.ListenerOptions;
 import io.sluicemq.transport.SocketBudget;
 import io.sluicemq.transport.TcpListener;
-import java.io.BufferedInputStream;
 import java.io.EOFException;
 import java.io.IOException;
 import java.io.InputStream;
@@ -115,10 +113,11 @@ final class Rehearsal {
                 play(client, listener.address(), line.split(" "));
             }
         } finally {
-            engine.closeConnections("", Duration.ZERO, List.of(listener.stop("the rehearsal is over", Duration.ZERO)));
             for (Socket client : clients) {
                 client.close();
             }
+            engine.closeConnections("", Duration.ZERO,
+                    List.of(listener.stop("the rehearsal is over", EngineRuntime.CONNECTION_CLOSE_TIMEOUT)));
         }
     }
 

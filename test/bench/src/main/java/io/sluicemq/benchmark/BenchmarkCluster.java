@@ -2,7 +2,6 @@ package io.sluicemq.benchmark;
 
 import io.sluicemq.testkit.TcpProxy;
 import io.sluicemq.testkit.TestCertificates;
-import java.util.HashMap;
 import java.io.Closeable;
 import java.io.IOException;
 import java.io.InputStream;
@@ -10,6 +9,7 @@ import java.net.URI;
 import java.net.URLConnection;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Random;

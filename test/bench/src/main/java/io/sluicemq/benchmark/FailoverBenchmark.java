@@ -1,10 +1,5 @@
 package io.sluicemq.benchmark;
 
-import java.io.IOException;
-import java.io.OutputStream;
-import java.net.Socket;
-import java.time.ZoneId;
-import java.nio.charset.StandardCharsets;
 import com.rabbitmq.client.Channel;
 import com.rabbitmq.client.Connection;
 import com.rabbitmq.client.ConnectionFactory;
@@ -14,10 +9,15 @@ import io.sluicemq.cli.UsageErrorHandler;
 import java.io.BufferedOutputStream;
 import java.io.ByteArrayOutputStream;
 import java.io.DataOutputStream;
+import java.io.IOException;
+import java.io.OutputStream;
+import java.net.Socket;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.time.LocalTime;
+import java.time.ZoneId;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.EnumSet;
@@ -197,7 +197,8 @@ public final class FailoverBenchmark implements Callable<Integer> {
     }
 
     private static void awaitConnected(List<FailoverClient> clients) throws Exception {
-        for (long start = System.nanoTime(); !clients.stream().allMatch(FailoverClient::hasConnected); Thread.sleep(20)) {
+        for (long start = System.nanoTime(); !clients.stream().allMatch(FailoverClient::hasConnected);
+                Thread.sleep(20)) {
             if (System.nanoTime() - start > TIMEOUT.toNanos()) {
                 throw new BenchmarkTargetException("a client received no confirm in " + TIMEOUT.toSeconds() + " s");
             }
