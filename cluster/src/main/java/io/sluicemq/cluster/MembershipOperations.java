@@ -309,6 +309,11 @@ final class MembershipOperations {
         List<String> members = raft.membership().memberIds();
         List<String> remaining = members.stream().filter(other -> !other.equals(id)).toList();
         Optional<String> objection = majority.objection(remaining, node);
+        // A member that has just returned learns from the leader's table, a moment later, that it has caught up.
+        if (objection.isPresent() && isAnyCatchingUp(remaining)) {
+            changes.awaitQuietly(() -> !isAnyCatchingUp(remaining), electionWait);
+            objection = majority.objection(remaining, node);
+        }
         if (objection.isPresent()) {
             throw new IllegalStateException("cannot remove node " + node + ": " + objection.get());
         }
@@ -319,6 +324,11 @@ final class MembershipOperations {
             change(raft, members, remaining);
             LogEvent.CLUSTER_MEMBERSHIP_CHANGED.log(LOG, "Removed node {}, member {}", node, id);
         }
+    }
+
+    private boolean isAnyCatchingUp(List<String> memberIds) {
+        return memberIds.stream()
+                .anyMatch(id -> monitor.latest(MemberIdentity.nodeOf(id)).state() == NodeState.CATCHING_UP);
     }
 
     /** Ratis replies at the commit, but the next operation needs the change to be applied. */

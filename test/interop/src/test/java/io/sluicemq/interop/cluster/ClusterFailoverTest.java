@@ -163,7 +163,7 @@ class ClusterFailoverTest {
         operations.forEach((name, operation) -> outcomes.put(name, threads.submit(operation)));
 
         await().atMost(TIMEOUT).until(() -> cluster.admin("a").status().commitWaitMillis() > 200);
-        assertThat(why("a")).endsWith("not yet synced by b, c");
+        assertThat(why("a")).containsPattern("not yet synced by b, c(; a sync takes \\d+ ms on [abc])*$");
         assertThat(leader.counters()).as("the response of every event loop").isNotNull();
         String temporary = bystander.queueDeclare().getQueue();
         bystander.basicPublish("", temporary, null, "transient".getBytes(StandardCharsets.UTF_8));
