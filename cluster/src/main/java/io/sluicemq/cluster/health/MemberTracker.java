@@ -106,7 +106,7 @@ public final class MemberTracker {
 
     /**
      * Returns whether the leader must append an empty entry now, because only a write shows how a disk is doing. While
-     * an entry is uncommitted, there is at most one probe in two seconds.
+     * an entry is uncommitted, there is at most one probe in two seconds, and none until a majority has synced it.
      *
      * @param wantedIndex an index that the log must reach
      */
@@ -114,6 +114,11 @@ public final class MemberTracker {
         boolean due = idleMillis >= IDLE_PROBE_MILLIS;
         long uncommitted = lastIndex - committed.index();
         if (due ? uncommitted >= MAX_UNCOMMITTED : (uncommitted > 0 || probedAfterIndex == lastIndex)) {
+            return false;
+        }
+        // Ratis notices a lost majority only after an election timeout in which the leader has synced nothing.
+        long synced = members.values().stream().filter(member -> member.synced.index() >= lastIndex).count();
+        if (uncommitted > 0 && synced <= members.size() / 2) {
             return false;
         }
         // A member that was slow once is measured again at once, so that one delay does not describe it for long.

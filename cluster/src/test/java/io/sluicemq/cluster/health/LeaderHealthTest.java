@@ -188,6 +188,16 @@ class LeaderHealthTest {
         assertThat(lastIndex).isEqualTo(10);
     }
 
+    /** Each sync of the leader would restart the timer with which Ratis notices that it has lost the majority. */
+    @Test
+    void shouldStopProbingWithoutAMajority() {
+        start(5, 0);
+        setSyncTimes("1 1 hung hung hung");
+        runUntilStepDown(30_000);
+
+        assertThat(lastIndex).isEqualTo(commitIndex + 1);
+    }
+
     @Test
     void shouldTrustARestartedMemberOnlyAfterANewEntry() {
         start(3, 0);
