@@ -168,6 +168,9 @@ public enum LogEvent {
             "A durable subscription has used half of its share, at which it blocks the producers of its topics. At most"
                     + " ten lines per 10 s per event loop.",
             "Consume or delete it, or set a policy in `subscribers`."),
+    SUBSCRIPTION_LIMIT_IGNORED(4012, Level.WARN,
+            "A durable subscription's own limit does not apply, because its user may not publish to its exchange.",
+            "Set the limit in `address-settings` or a policy instead."),
     STREAM_CONSUMER_OVERTAKEN(4020, Level.WARN,
             "The retention of a stream removed messages that a consumer had not read. The consumer continues at the oldest"
                     + " message. At most one line per 10 s per stream.",

@@ -76,15 +76,15 @@ final class SlowConsumerSettingsUpdater {
         settings(settings, table);
     }
 
-    /** Applies the present groups of the users. */
+    /** Applies the present groups and permissions of the users. */
     void accessChanged(RoutingTable<QueueProxy> table) {
-        if (!settings.subscribers().isEmpty()) {
+        if (!settings.subscribers().isEmpty() || subscriptions.dependsOnPermissions()) {
             settings(settings, table);
         }
     }
 
     void onExternalLogin(UserPrincipal user) {
-        subscriptions.onLogin(user).forEach(this::refresh);
+        subscriptions.onLogin(user, settings).forEach(this::refresh);
     }
 
     void added(QueueProxy queue, UserPrincipal user) {
@@ -102,6 +102,8 @@ final class SlowConsumerSettingsUpdater {
             }
             subscriptions.onBound(queue, binding, settings);
             refresh(queue);
+        } else {
+            subscriptions.onExchangeBound(binding).forEach(this::refresh);
         }
     }
 

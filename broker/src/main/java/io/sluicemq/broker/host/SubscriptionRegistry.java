@@ -26,6 +26,8 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
+import java.util.function.Supplier;
+import io.sluicemq.broker.host.ExchangeGraph.Source;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -43,9 +45,14 @@ final class SubscriptionRegistry {
 
     private static final Resolved KEPT = new Resolved(SubscriptionTerms.KEPT, null, null);
 
+    private static final Set<String> LENGTH_ARGUMENTS = Set.of("x-max-length", "x-max-length-bytes", "x-overflow",
+            "qpid.max_count", "qpid.max_size", "qpid.policy_type");
+
     private final VirtualHost host;
     /** Whether each subscription may stop producers, because its user may publish to all that it subscribes to. */
     private final Map<QueueProxy, Boolean> trusted = new HashMap<>();
+    /** The subscriptions whose terms depend on the permissions of their users. */
+    private final Set<QueueProxy> conditional = new HashSet<>();
     /** The subscriptions that are bound to something other than the topic that their arguments name. */
     private final Set<QueueProxy> beyondTopic = new HashSet<>();
     /** The logins of the queues that external users have declared. The broker can look up only local users. */
@@ -70,24 +77,52 @@ final class SubscriptionRegistry {
     }
 
     /** Returns the queues whose user has become known. */
-    List<QueueProxy> onLogin(UserPrincipal user) {
+    List<QueueProxy> onLogin(UserPrincipal user, AddressSettings settings) {
         List<QueueProxy> queues = Objects.requireNonNullElse(awaitingLogin.remove(user.id()), List.<QueueProxy>of())
                 .stream().filter(each -> host.table().queue(each.queue().name()) == each).toList();
-        queues.forEach(each -> onDeclared(each, user));
+        for (QueueProxy each : queues) {
+            onDeclared(each, user);
+            trusted.replace(each, true);
+            host.table().bindingsToQueue(each.queue().name()).forEach(binding -> onBound(each, binding, settings));
+        }
         return queues;
     }
 
     void onBound(QueueProxy queue, Binding binding, AddressSettings settings) {
         QueueKind kind = queue.queue().kind();
         if (kind.has(QueueKind.Rule.SUBSCRIBER) && kind.has(QueueKind.Rule.AWAITS_CONSUMERS)) {
-            trusted.put(queue,
-                    trusted.getOrDefault(queue, true)
-                            && (!dependsOnTrust(queue, settings) || mayPublish(queue, binding)));
             if (queue.spec().arguments().containsKey(QueueSpec.SUBSCRIPTION_TOPIC)
                     && !isBindingOf(queue.spec().address(), binding)) {
                 beyondTopic.add(queue);
             }
+            if (dependsOnTrust(queue, settings)) {
+                conditional.add(queue);
+            }
+            trusted.put(queue, trusted.getOrDefault(queue, true)
+                    && (!conditional.contains(queue) || mayPublish(queue, binding)));
         }
+    }
+
+    /** Returns the subscriptions that a new binding between exchanges connects to messages that their users cannot send. */
+    List<QueueProxy> onExchangeBound(Binding binding) {
+        if (conditional.isEmpty()) {
+            return List.of();
+        }
+        ExchangeGraph graph = new ExchangeGraph(host.table());
+        List<Source> sources = graph.sourcesOf(binding);
+        Map<String, Boolean> byUser = new HashMap<>();
+        List<QueueProxy> distrusted = graph.queuesBehind(binding.destination()).stream()
+                .filter(queue -> conditional.contains(queue) && trusted.getOrDefault(queue, false))
+                .filter(queue -> !byUser.computeIfAbsent(Objects.requireNonNull(queue.declaredBy()),
+                        _ -> mayPublish(queue, () -> sources)))
+                .toList();
+        distrusted.forEach(queue -> trusted.put(queue, false));
+        return distrusted;
+    }
+
+    /** Returns whether a change of permissions can change the terms of a subscription. */
+    boolean dependsOnPermissions() {
+        return !conditional.isEmpty();
     }
 
     private static boolean isBindingOf(String topic, Binding binding) {
@@ -100,11 +135,13 @@ final class SubscriptionRegistry {
     /** Forgets the decisions of {@link #onBound}, which the caller repeats for all bindings. */
     void resetTrust() {
         trusted.replaceAll((_, _) -> true);
+        conditional.clear();
         beyondTopic.clear();
     }
 
     void onRemoved(QueueProxy queue) {
         trusted.remove(queue);
+        conditional.remove(queue);
         beyondTopic.remove(queue);
         externalUsers.remove(queue);
     }
@@ -129,24 +166,45 @@ final class SubscriptionRegistry {
     /** Avoids the cost of evaluating permissions for a subscription that has chosen nothing that stops producers. */
     private boolean dependsOnTrust(QueueProxy proxy, AddressSettings settings) {
         Queue queue = proxy.queue();
-        return isOfClient(proxy) && (isTemporary(queue) || ruleOfUser(proxy, settings) != null)
-                && (queue.options().rejectsOverflow() || stopsProducers(settings.limitsOf(queue.spec()))
-                        || settings.publishRateOf(queue.spec()).isLimited()
-                        || blocks(settings.slowConsumerSettingsOf(queue.spec(), null)));
+        if (!isOfClient(proxy)) {
+            return false;
+        } else if (keepsName(proxy, settings)) {
+            return choseLength(queue) || queue.spec().arguments().containsKey(AddressLimits.CAPACITY)
+                    || beyondTopic.contains(proxy);
+        }
+        return queue.options().rejectsOverflow() || stopsProducers(settings.limitsOf(queue.spec()))
+                || settings.publishRateOf(queue.spec()).isLimited()
+                || blocks(settings.slowConsumerSettingsOf(queue.spec(), null));
     }
 
-    /** A user can bind an exchange of its own to any that it may read, so writing to its own proves nothing. */
+    /** The settings that match the name of a lasting queue are the operator's choice, unless its user has a rule. */
+    private boolean keepsName(QueueProxy proxy, AddressSettings settings) {
+        return !isTemporary(proxy.queue()) && ruleOfUser(proxy, settings) == null;
+    }
+
+    private static boolean choseLength(Queue queue) {
+        return LENGTH_ARGUMENTS.stream().anyMatch(queue.spec().arguments()::containsKey)
+                && queue.options().rejectsOverflow();
+    }
+
     private boolean mayPublish(QueueProxy queue, Binding binding) {
+        return mayPublish(queue, () -> new ExchangeGraph(host.table()).sourcesOf(binding));
+    }
+
+    /** A lasting queue keeps its limits while the broker does not know its user, because they may protect the disk. */
+    private boolean mayPublish(QueueProxy queue, Supplier<List<Source>> sources) {
         if (!(userOf(queue) instanceof UserPrincipal user)) {
-            return false;
+            return !isTemporary(queue.queue());
         }
         VirtualHostPermissions permissions = user.permissionsIn(host.name(), "");
-        boolean ownExchange = user.id().equals(host.topology().userOfExchange(binding.source()));
-        // As a routing key, '#' is one word, which the permission for 'a.*' covers. As a binding key it is also several.
-        String severalWords = binding.routingKey().replace("#", "#.#");
-        return permissions.allowsKey(Permission.WRITE, binding.source(), binding.routingKey())
-                && permissions.allowsKey(Permission.WRITE, binding.source(), severalWords)
-                && (!ownExchange || permissions.allowsKey(Permission.WRITE, AddressOperations.TOPIC_EXCHANGE, null));
+        return permissions.equals(VirtualHostPermissions.ALL)
+                || sources.get().stream().allMatch(source -> mayPublish(permissions, source));
+    }
+
+    /** As a routing key, '#' is one word, which the permission for 'a.*' covers. As a binding key it is also several. */
+    private static boolean mayPublish(VirtualHostPermissions permissions, Source source) {
+        return permissions.allowsKey(Permission.WRITE, source.exchange(), source.key()) && (source.key() == null
+                || permissions.allowsKey(Permission.WRITE, source.exchange(), source.key().replace("#", "#.#")));
     }
 
     /** A durable queue that expires is not temporary, because its messages survive the disconnection of its reader. */
@@ -172,13 +230,14 @@ final class SubscriptionRegistry {
     /**
      * Returns the queue without the arguments that set its capacity.
      *
-     * @param withoutName also omits its name, and a topic that it names without being confined to it
+     * @param distrusted also omits a topic that it names without being confined to it
+     * @param withoutName also omits its name
      */
-    private QueueSpec withoutChoices(QueueProxy queue, boolean withoutName) {
+    private QueueSpec withoutChoices(QueueProxy queue, boolean distrusted, boolean withoutName) {
         QueueSpec spec = queue.spec();
         Map<String, @Nullable Object> arguments = new HashMap<>(spec.arguments());
         arguments.remove(AddressLimits.CAPACITY);
-        if (withoutName && beyondTopic.contains(queue)) {
+        if (distrusted && beyondTopic.contains(queue)) {
             arguments.remove(QueueSpec.SUBSCRIPTION_TOPIC);
         }
         QueueSpec reduced =
@@ -195,17 +254,19 @@ final class SubscriptionRegistry {
         QueueSpec spec = proxy.spec();
         boolean temporary = isTemporary(proxy.queue());
         SlowConsumerSettings rule = ruleOfUser(proxy, settings);
-        if (!temporary && rule == null) {
+        boolean keepsName = !temporary && rule == null;
+        if (keepsName && mayStopProducers) {
             return KEPT;
         }
         AddressLimits chosen = settings.limitsOf(spec);
-        QueueSpec unchosen = withoutChoices(proxy, !mayStopProducers);
+        QueueSpec unchosen = withoutChoices(proxy, !mayStopProducers, !mayStopProducers && !keepsName);
         AddressLimits operators = settings.limitsOf(unchosen);
         RateLimiter.Rate rate =
                 !mayStopProducers && settings.publishRateOf(spec).isLimited() ? settings.publishRateOf(unchosen) : null;
         boolean replaced = !mayStopProducers && stopsProducers(chosen) && !chosen.equals(operators);
         boolean blocked = blocks(rule) || operators.policy() == AddressFullPolicy.BLOCK && operators.hasLimit();
         return new Resolved(new SubscriptionTerms(temporary && !blocked, temporary && !mayStopProducers,
+                !mayStopProducers && choseLength(proxy.queue()),
                 replaced ? operators : null, rate), rule, mayStopProducers ? null : unchosen);
     }
 }

@@ -84,12 +84,6 @@ public final class TopologyWriter {
         return budget;
     }
 
-    /** Returns the user who declared an exchange, or null. */
-    @Nullable
-    String userOfExchange(String name) {
-        return budget.userOf(new Named(Kind.EXCHANGE, name));
-    }
-
     public AddressWriter addresses() {
         return addresses;
     }

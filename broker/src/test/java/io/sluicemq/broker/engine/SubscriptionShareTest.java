@@ -39,11 +39,11 @@ class SubscriptionShareTest {
     private static final String BODY = "x".repeat(8_000);
     private static final int MESSAGES_PER_DISK = DISK_BYTES / BODY.length();
 
-    /** May write only to queues and exchanges of its own, and to the topics {@code status.*}. */
+    /** May write only to queues and exchanges of its own, to {@code amq.fanout}, and to the topics {@code status.*}. */
     private static final VirtualHostPermissions READ_ONLY = new VirtualHostPermissions() {
         @Override
         public boolean allows(Permission permission, String name) {
-            return permission != Permission.WRITE || name.startsWith("own") || name.matches("status\\.[^.]+");
+            return permission != Permission.WRITE || name.startsWith("own") || name.equals("amq.fanout") || name.matches("status\\.[^.]+");
         }
 
         @Override
@@ -177,6 +177,48 @@ class SubscriptionShareTest {
         assertThat(reader.closedFor).startsWith("Consuming too slow.");
     }
 
+    @ParameterizedTest
+    @ValueSource(strings = {"capacity", "length", "topic"})
+    void shouldKeepADurableReaderBeyondALimitThatItHasChosen(String choice) {
+        start(blockAt("orders", 1));
+        subscribe(reader, "amq.topic", true, switch (choice) {
+            case "length" -> Map.of("x-max-length", 1, "x-overflow", "reject-publish");
+            case "topic" -> Map.of(QueueSpec.SUBSCRIPTION_TOPIC, "orders");
+            default -> Map.of("x-qpid-capacity", 1);
+        });
+
+        assertThat(publish(5, "m")).isEqualTo(5);
+        assertThat(reader.depth("own")).isEqualTo(5);
+    }
+
+    @Test
+    void shouldBlockAtAnOperatorsLimitOnTheNameOfADurableReader() {
+        start(blockAt("own", 2));
+        subscribe(reader, "amq.topic", true, Map.of("x-qpid-capacity", 1));
+
+        assertThat(publish(5, "m")).isEqualTo(2);
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {"bound before", "bound after", "alternate before", "alternate after"})
+    void shouldNotTrustAReaderThroughAnExchangeThatItMayWriteTo(String path) {
+        start(AddressSettings.NONE);
+        reader.<Void>asks(reply -> reader.client.topology().declareExchange(new ExchangeSpec("own-exchange", "fanout",
+                false, false, false, Map.of("alternate-exchange", "amq.fanout")), reply)).result();
+        BindingSpec link =
+                new BindingSpec("amq.topic", path.startsWith("bound") ? "amq.fanout" : "own-exchange", true, "#", Map.of());
+        if (path.endsWith("after")) {
+            subscribe(reader, "amq.fanout", true, Map.of("x-qpid-capacity", 1));
+        }
+        reader.<Void>asks(reply -> reader.client.topology().bind(link, reply)).result();
+        if (path.endsWith("before")) {
+            subscribe(reader, "amq.fanout", true, Map.of("x-qpid-capacity", 1));
+        }
+
+        assertThat(publish(3, "m")).isEqualTo(3);
+        assertThat(reader.depth("own")).isEqualTo(3);
+    }
+
     @Test
     void shouldBlockAtAnOperatorsLimitOnItsTopic() {
         start(blockAt("news", 2));
@@ -194,10 +236,11 @@ class SubscriptionShareTest {
         assertThat(publish(5, "message")).isEqualTo(5);
     }
 
-    @Test
-    void shouldBlockAtTheCapacityOfAUserWhoMayPublish() {
+    @ParameterizedTest
+    @ValueSource(booleans = {false, true})
+    void shouldBlockAtTheCapacityOfAUserWhoMayPublish(boolean durable) {
         start(AddressSettings.NONE);
-        subscribe(writer, "amq.topic", false, Map.of("x-qpid-capacity", 600));
+        subscribe(writer, "amq.topic", durable, Map.of("x-qpid-capacity", 600));
 
         assertThat(publish(5, "m")).isEqualTo(2);
         assertThat(exists()).isTrue();

@@ -96,6 +96,12 @@ public final class SlowConsumerReporter {
         LogEvent.SUBSCRIPTION_NEAR_SHARE.log(LOG, nearShare, loop.nanoTime(), "{}", text);
     }
 
+    /** Reports that a lasting subscription will grow beyond the limit that its user has chosen. */
+    public void onLimitIgnored(Holder queue) {
+        LogEvent.SUBSCRIPTION_LIMIT_IGNORED.log(LOG, nearShare, loop.nanoTime(),
+                "The limit of {} does not apply, because its user may not publish to all that it subscribes to", queue);
+    }
+
     public void onNearShareEnded() {
         counters.decrement(Counter.SUBSCRIPTIONS_NEAR_SHARE);
     }

@@ -108,7 +108,7 @@ public final class OverflowPolicyHandler {
         }
         long totalBytes = queue.pending().bodyBytes() + scheduled.bodyBytes() + bodyBytes;
         return !limit.isExceededBy(total, totalBytes)
-                || slowConsumers.guard() instanceof SubscriptionGuard guard && guard.endsInsteadOfRejecting()
+                || slowConsumers.guard() instanceof SubscriptionGuard guard && guard.acceptsOverflow()
                         ? null
                         : limit.error(total);
     }

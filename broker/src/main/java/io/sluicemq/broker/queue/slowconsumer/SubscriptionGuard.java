@@ -55,6 +55,9 @@ public final class SubscriptionGuard {
     }
 
     void terms(SubscriptionTerms next) {
+        if (next.ignoresOwnLimit() && !terms.ignoresOwnLimit()) {
+            reporter.onLimitIgnored(container.holder());
+        }
         terms = next;
         limits.imposed(next.imposedLimits());
         if (next.endsAtShare()) {
@@ -121,12 +124,12 @@ public final class SubscriptionGuard {
         return limit != AddressLimits.NONE && used > limit;
     }
 
-    /** Returns whether the queue accepts a message beyond its length limit, and is then deleted. */
-    public boolean endsInsteadOfRejecting() {
+    /** Returns whether the queue accepts a message beyond its length limit. A temporary one is then deleted. */
+    public boolean acceptsOverflow() {
         if (terms.endsAtOwnLimit()) {
             end("its length limit");
         }
-        return terms.endsAtOwnLimit();
+        return terms.endsAtOwnLimit() || terms.ignoresLength();
     }
 
     private void end(String limit) {
