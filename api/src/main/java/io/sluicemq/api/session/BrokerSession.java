@@ -143,8 +143,8 @@ public interface BrokerSession extends ConnectionIdentity {
         default void whenBlocked(Runnable action) {}
 
         /**
-         * Keeps a blocked commit in order, per queue, with the blocked publishes of this producer. A commit that settles
-         * deliveries is exempt, because it may free the capacity for which those publishes wait.
+         * Keeps a blocked commit in order, per queue, with the blocked publishes of this producer. A commit is exempt
+         * if its settlements may free the capacity for which those publishes wait.
          */
         default void orderWith(Producer producer) {}
 

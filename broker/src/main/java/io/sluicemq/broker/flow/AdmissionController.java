@@ -35,6 +35,7 @@ import java.util.Map;
 import java.util.Set;
 import java.util.function.Consumer;
 import java.util.stream.Stream;
+import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -443,6 +444,12 @@ public final class AdmissionController {
     /** Whether an earlier request with the same key waits under one of these {@link AdmissionRequest#orderKeys}. */
     public boolean mustFollow(Object key, Object[] orderKeys) {
         return waitQueues.get(key) instanceof ProducerWaitQueue queue && queue.covers(orderKeys);
+    }
+
+    /** Whether the predecessors of a request with these order keys may wait for one of the queues that match. */
+    public boolean followsWaitFor(Object key, Object[] orderKeys, Predicate<QueueProxy> queues) {
+        return waitQueues.get(key) instanceof ProducerWaitQueue queue
+                && queue.leadsTo(orderKeys, each -> each instanceof QueueProxy target && queues.test(target));
     }
 
     /** Returns the recorded waits of the requests without a predecessor, and of credit that awaits a rate limit. */

@@ -112,7 +112,7 @@ final class CommitRequest extends NetAdmissionRequest implements PublishDeferrer
         Map<QueueProxy, List<PendingPublish>> batches = buffer.batches(admission);
         admission.submit(
                 new CommitRequest(transaction, buffer, all, batches, acks, callback, demandByExchange(all)),
-                transaction.scopeOf(acks), sinceNanos);
+                transaction.scopeOf(batches.keySet(), acks), sinceNanos);
     }
 
     List<CommittedMessage> messagesFor(QueueProxy queue) {

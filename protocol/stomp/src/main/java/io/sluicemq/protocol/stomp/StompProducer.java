@@ -21,7 +21,10 @@ import org.jspecify.annotations.Nullable;
 @LoopOwned
 final class StompProducer extends ParkingProducer {
 
-    /** These never pause reading, however small the share of input is, because an acknowledgement may unblock them. */
+    /**
+     * Further blocked commits count as queued commands, which pause reading. They never do while the connection has a
+     * subscription, because an acknowledgement may unblock them. Its memory then limits them, as it does open transactions.
+     */
     private static final int UNCOUNTED_COMMITS = 16;
 
     private final StompConnection connection;
@@ -155,7 +158,7 @@ final class StompProducer extends ParkingProducer {
         private void onBlocked() {
             if (!complete && !overtaken) {
                 overtaken = true;
-                queuedBytes = ++blockedCommits > UNCOUNTED_COMMITS ? queuedBytes : 0;
+                queuedBytes = ++blockedCommits > UNCOUNTED_COMMITS && subscriptions.isEmpty() ? queuedBytes : 0;
                 commands.addOvertakenBytes(queuedBytes);
                 commands.endRequest();
             }

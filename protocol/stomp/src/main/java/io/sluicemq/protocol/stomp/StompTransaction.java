@@ -63,17 +63,19 @@ final class StompTransaction implements TransactionalPublisher {
 
     /** @param done receives the error, or null */
     void commit(StompProducer producer, Runnable onBlocked, Consumer<@Nullable BrokerError> done) {
-        end();
+        open = false;
         connection.beginCleanup();
         work.orderWith(producer);
         work.whenBlocked(onBlocked);
         work.commit(Callback.then(() -> {
             deadLettered.forEach(delivery -> delivery.settle(Delivery.Outcome.DEAD_LETTERED));
             settled.forEach(StompConsumer.Unacknowledged::forget);
+            end();
             done.accept(null);
             connection.endCleanup();
         }, error -> {
             settled.forEach(StompConsumer.Unacknowledged::restore);
+            end();
             done.accept(error);
             connection.endCleanup();
         }));

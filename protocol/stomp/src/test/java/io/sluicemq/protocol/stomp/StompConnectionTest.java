@@ -174,6 +174,53 @@ class StompConnectionTest {
         }
     }
 
+    @ParameterizedTest
+    @ValueSource(strings = {"abcdeFg", "abcdEfG"})
+    void shouldKeepABlockedCommitInOrderIfItAcknowledgesAnotherQueue(String bodies) {
+        AddressSettings limit = new AddressSettings(List.of(AddressRule.of("q")
+                .with(MAX_SIZE_MESSAGES, 4L).with(ADDRESS_FULL_POLICY, AddressFullPolicy.BLOCK)));
+        try (InMemoryBroker limited = new InMemoryBroker(
+                new StompProvider(new StompOptions(false, false)), config -> config.withAddressSettings(limit))) {
+            StompWireClient client = connect(limited);
+            client.send("SUBSCRIBE|id:s|ack:client|destination:/queue/source");
+            for (String body : bodies.split("")) {
+                if (Character.isUpperCase(body.charAt(0))) {
+                    Frame held = client.call("SEND|destination:/queue/source||m").getFirst();
+                    client.send("BEGIN|transaction:t", "ACK|transaction:t|id:" + held.headers().get("ack"),
+                            SEND + "|transaction:t||" + body, "COMMIT|transaction:t");
+                } else {
+                    client.send(SEND + "||" + body);
+                }
+            }
+
+            assertThat(String.join("", connect(limited).send(SUBSCRIBE))).isEqualTo(bodies);
+        }
+    }
+
+    @Test
+    void shouldNotKeepACommitBehindAMessageThatWaitsForItsAcknowledgement() {
+        String small = "|destination:/queue/" + InMemoryBroker.SMALL_QUEUE;
+        StompWireClient client = connect();
+        Frame held = client.call("SEND" + small + "||a", "SUBSCRIBE|id:s|ack:client" + small).getFirst();
+
+        assertThat(client.send("SEND" + small + "||b", "BEGIN|transaction:t",
+                "ACK|transaction:t|id:" + held.headers().get("ack"), "SEND|transaction:t" + small + "||c",
+                "COMMIT|transaction:t|receipt:1")).contains("RECEIPT 1");
+    }
+
+    @Test
+    void shouldReadAnAcknowledgementBehindManyBlockedCommits() {
+        String small = "|destination:/queue/" + InMemoryBroker.SMALL_QUEUE;
+        StompWireClient client = connect();
+        Frame held = client.call("SEND" + small + "||a", "SUBSCRIBE|id:s|ack:client" + small).getFirst();
+        for (int i = 0; i < 40; i++) {
+            client.send("BEGIN|transaction:t", "SEND|transaction:t" + small + "||" + "b".repeat(16 << 10),
+                    "COMMIT|transaction:t|receipt:" + i);
+        }
+
+        assertThat(client.send("ACK|id:" + held.headers().get("ack"))).contains("RECEIPT 0");
+    }
+
     @Test
     void shouldDeferABlockedCommitInOrderWhenTheClientHasClosedItsSocket() {
         String small = "|destination:/queue/" + InMemoryBroker.SMALL_QUEUE;
