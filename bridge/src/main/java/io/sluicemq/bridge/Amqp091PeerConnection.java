@@ -142,7 +142,9 @@ final class Amqp091PeerConnection extends SessionPeerConnection implements Amqp0
 
     @Override
     public void onClosed(int replyCode, String reason, boolean refused) {
-        peer.onError(errorOf(replyCode, reason));
+        if (replyCode != 0) {
+            peer.onError(errorOf(replyCode, reason));
+        }
         end(refused ? OutboundLogin.FAILURE_PREFIX + "the peer refused the login: " + reason : reason, refused);
     }
 

@@ -565,6 +565,9 @@ final class LinkedPeer implements PeerConnection.Handler, RunningEntry {
             emit(BrokerEvent.Kind.LINK_DISCONNECTED, PeerProperties.printable(reason));
         }
         closing = true;
+        if (closeError == null) {
+            closeError = new ErrorCondition(MessageIsolator.CONNECTION_LOST, "the peer drops the connection");
+        }
         drainTimeout.cancel();
         stopRoutes(() -> {
             released.run();

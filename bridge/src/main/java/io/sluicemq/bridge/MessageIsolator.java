@@ -23,11 +23,20 @@ import org.jspecify.annotations.Nullable;
  * its message, so a route then sends one message at a time, as a <em>probe</em>, until the peer has accepted as many as were in flight. A probe that
  * meets the error again is refused, like a message that the peer has rejected. One instance serves all connections of an
  * entry.
+ *
+ * <p>A lost connection may have any cause. A probe is blamed for it only if, repeatedly, the peer has just accepted a
+ * later message, the <em>witness</em>. A peer that is unreachable or fails for every message accepts none.
  */
 @LoopOwned
 final class MessageIsolator {
 
-    /** The errors that point to a message. The lack of capacity, of a permission or of a connection never does. */
+    /** Stands for the end of a connection for which the peer gave no reason. */
+    static final Symbol CONNECTION_LOST = Symbol.valueOf("sluicemq:connection-lost");
+
+    /** The most messages that a witness overtakes. The messages behind a suspect may be poisonous too. */
+    private static final int MAX_OVERTAKEN = 64;
+
+    /** The errors that point to a message. The lack of capacity or of a permission never does. */
     private static final List<Symbol> DEFINITE_ERRORS = List.of(
             LinkError.MESSAGE_SIZE_EXCEEDED, AmqpError.DECODE_ERROR, AmqpError.INVALID_FIELD, AmqpError.NOT_IMPLEMENTED,
             AmqpError.PRECONDITION_FAILED, ConnectionError.FRAMING_ERROR);
@@ -45,6 +54,21 @@ final class MessageIsolator {
     private static final class Suspects {
         private long remaining;
         private int failures;
+        /** The lost connections since a probe other than a witness was accepted, and those that followed a witness. */
+        private int losses;
+        private int witnessedLosses;
+        private int witnessDistance = 1;
+        private boolean needsWitness;
+        private boolean witnessed;
+
+        void clear() {
+            failures = 0;
+            losses = 0;
+            witnessedLosses = 0;
+            witnessDistance = 1;
+            needsWitness = false;
+            witnessed = false;
+        }
     }
 
     /** One error of the peer. It ends all attachments of a session or connection at once. */
@@ -63,6 +87,8 @@ final class MessageIsolator {
     record Verdict(Delivery delivery, ErrorCondition cause, boolean definite) {}
 
     private final Map<String, Suspects> suspectsByQueue = new HashMap<>(0);
+    /** The consecutive connections that were lost before the peer had accepted a message of a queue. */
+    private final Map<String, Integer> lossesByQueue = new HashMap<>(0);
     private final SequencedSet<Prober> waiting = new LinkedHashSet<>(0);
     /** In the order in which their probes were sent. */
     private final SequencedSet<Prober> probing = new LinkedHashSet<>(0);
@@ -109,11 +135,25 @@ final class MessageIsolator {
         /** The error that the probe has met, until it is judged. */
         private @Nullable Incident incident;
         private boolean failed;
+        private boolean progressed;
+        /** The messages that the witness overtakes; 0 unless this attachment sends one. */
+        private int witnessDistance;
+        private int overtaken;
 
         private Prober(String queue, Consumer<Delivery> sender) {
             this.queue = queue;
             this.sender = sender;
             this.suspects = suspectsByQueue.get(queue);
+            if (suspects != null && suspects.needsWitness) {
+                witnessDistance = suspects.witnessDistance;
+                suspects.needsWitness = false;
+                suspects.witnessDistance = 1; // in case the queue has too few messages
+            }
+        }
+
+        /** Returns whether this attachment only sends a witness, after which another one must replace it. */
+        boolean sendsWitness() {
+            return witnessDistance > 0;
         }
 
         /** Returns whether at most one message may be unsettled, which must be passed to {@link #send}. */
@@ -121,21 +161,34 @@ final class MessageIsolator {
             return suspects != null && !failed;
         }
 
-        void send(Delivery delivery) {
+        /** Returns false if the attachment must skip the message, so that a witness overtakes it. */
+        boolean send(Delivery delivery) {
+            if (overtaken < witnessDistance) {
+                overtaken++;
+                return false;
+            }
             probe = delivery;
             waiting.add(this);
             startTurn();
+            return true;
         }
 
         /** Only an accepted probe is progress, because each new connection meets the skipped messages again. */
         void onSettled(Delivery delivery, boolean accepted) {
+            if (accepted && !progressed) {
+                progressed = true;
+                lossesByQueue.remove(queue);
+            }
             if (!delivery.equals(probe)) {
                 return;
             }
             probe = null;
             endTurn();
-            if (accepted && suspects != null) {
-                suspects.failures = 0;
+            if (accepted && suspects != null && sendsWitness()) {
+                suspects.witnessed = true;
+                suspects.witnessDistance = witnessDistance;
+            } else if (accepted && suspects != null) {
+                suspects.clear();
                 if (--suspects.remaining <= 0) {
                     forget();
                 }
@@ -149,7 +202,8 @@ final class MessageIsolator {
          */
         @SuppressWarnings("ReferenceEquality")
         void onFailure(@Nullable ErrorCondition cause, long unsettled) {
-            if (!failed && cause != null && unsettled > 0 && !waiting.contains(this) && mayConcernMessage(cause)) {
+            if (!failed && cause != null && unsettled > 0 && !waiting.contains(this)
+                    && (isLoss(cause) ? countLoss() : mayConcernMessage(cause))) {
                 if (lastIncident == null || lastIncident.cause != cause) {
                     lastIncident = new Incident(cause, probing.isEmpty() ? null : probing.getLast());
                 }
@@ -164,6 +218,11 @@ final class MessageIsolator {
             endTurn();
         }
 
+        /** Returns whether connections are lost so regularly that a message may be the cause. */
+        private boolean countLoss() {
+            return suspects != null || !progressed && lossesByQueue.merge(queue, 1, Integer::sum) >= UNCERTAIN_FAILURES;
+        }
+
         /** Returns the probe if it has caused the failure. Call after all attachments have learned of the error. */
         @Nullable
         Verdict judge() {
@@ -171,6 +230,9 @@ final class MessageIsolator {
             incident = null;
             if (met == null || probe == null || suspects == null || (met.routes > 1 && !equals(met.latestProber))) {
                 return null;
+            }
+            if (isLoss(met.cause)) {
+                return isCauseOfLoss(suspects) ? new Verdict(probe, met.cause, false) : null;
             }
             boolean definite = DEFINITE_ERRORS.contains(met.cause.getCondition());
             if (!definite || met.routes > 1) {
@@ -182,8 +244,23 @@ final class MessageIsolator {
             return new Verdict(probe, met.cause, definite);
         }
 
+        private boolean isCauseOfLoss(Suspects evidence) {
+            if (sendsWitness()) {
+                evidence.witnessDistance = witnessDistance % MAX_OVERTAKEN + 1;
+                return false;
+            }
+            if (evidence.witnessed && ++evidence.witnessedLosses == UNCERTAIN_FAILURES) {
+                evidence.clear();
+                return true;
+            }
+            evidence.witnessed = false;
+            evidence.needsWitness = ++evidence.losses >= UNCERTAIN_FAILURES;
+            return false;
+        }
+
         /** Call also when the queue is deleted. */
         void forget() {
+            lossesByQueue.remove(queue);
             suspectsByQueue.remove(queue);
             suspects = null;
         }
@@ -197,6 +274,10 @@ final class MessageIsolator {
             }
             probing.remove(this);
         }
+    }
+
+    static boolean isLoss(ErrorCondition cause) {
+        return CONNECTION_LOST.equals(cause.getCondition());
     }
 
     private static boolean mayConcernMessage(ErrorCondition cause) {

@@ -27,6 +27,10 @@ final class QueueRoute {
     /** An attachment that has worked for this long has recovered, even if it has had no messages to transfer. */
     private static final long RECOVERY_NANOS = TimeUnit.SECONDS.toNanos(1);
 
+    /** After this many, a rejected message may be the cause of the stall, and not a full queue. */
+    private static final int TOLERATED_STALLS = 2;
+    private static final int MAX_OVERTAKING_MESSAGES = 1024;
+
     /** How long an unused route and the refusal of a message stay visible. */
     private static final long RETENTION_NANOS = TimeUnit.SECONDS.toNanos(60);
 
@@ -56,6 +60,8 @@ final class QueueRoute {
     private @Nullable String refusedMessage;
     private long refusedNanos;
     private long messages;
+    /** The consecutive attachments whose first message the peer has rejected without a reason. */
+    private int stalledAttachments;
 
     QueueRoute(LinkedPeer peer, String queue, String remoteAddress, boolean outgoing,
             @Nullable LinkQueueSpec linkQueue) {
@@ -249,6 +255,15 @@ final class QueueRoute {
         if (healthy) {
             recover();
         }
+    }
+
+    void onFirstOutcome(boolean rejectedWithoutReason) {
+        stalledAttachments = rejectedWithoutReason ? stalledAttachments + 1 : 0;
+    }
+
+    /** Returns how many messages beyond its prefetch a sender may send, to learn whether the peer accepts any. */
+    int overtakingMessages() {
+        return Math.clamp(stalledAttachments - TOLERATED_STALLS, 0, MAX_OVERTAKING_MESSAGES);
     }
 
     /** Shortens the next back-off, because the cause of the failure is gone. */

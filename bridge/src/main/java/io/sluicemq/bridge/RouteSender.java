@@ -37,6 +37,7 @@ import org.apache.qpid.protonj2.types.transport.ErrorCondition;
 import org.apache.qpid.protonj2.types.transport.Flow;
 import org.apache.qpid.protonj2.types.transport.LinkError;
 import org.apache.qpid.protonj2.types.transport.Role;
+import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -57,6 +58,9 @@ final class RouteSender extends RouteAttachment implements PeerSender.Handler, L
             AmqpError.NOT_IMPLEMENTED);
 
     private static final long NO_MARK = -1;
+
+    private static final String NO_REASON = "the peer refused a message without giving a reason";
+    private static final long MIN_RESEND_NANOS = TimeUnit.SECONDS.toNanos(1);
 
     /** The reason for the attachment. */
     enum Purpose {
@@ -108,6 +112,14 @@ final class RouteSender extends RouteAttachment implements PeerSender.Handler, L
     private long settled;
     private long tags;
 
+    /** The first delivery, until its outcome is known. */
+    private @Nullable Delivery first;
+    /** Whether a message that the peer rejects without a reason is postponed, instead of ending the attachment. */
+    private boolean postponesRejected;
+    /** The postponed messages since the peer has accepted one. They still count against the window. */
+    private int trailingRejections;
+    private boolean restartScheduled;
+
     RouteSender(QueueRoute route, Purpose purpose) {
         super(route);
         this.purpose = purpose;
@@ -150,7 +162,12 @@ final class RouteSender extends RouteAttachment implements PeerSender.Handler, L
             refuseProbe(verdict);
         }
         settle();
-        if (ending) {
+        if (trailingRejections > 0 && unsettled() == 0 && !ending) {
+            if (prober != null) {
+                prober.forget(); // nothing can overtake a probe
+            }
+            fail(new ErrorCondition(LinkError.DETACH_FORCED, NO_REASON)); // the remote queue may be full
+        } else if (ending) {
             finish();
         } else if (!started) {
             open();
@@ -313,8 +330,8 @@ final class RouteSender extends RouteAttachment implements PeerSender.Handler, L
 
     @Override
     public long dispatchLimit() {
-        int window = prober != null && prober.isActive() ? 1 : peer.entry().policy().prefetchSize();
-        return isStopping() || purpose == Purpose.RESOLVE ? 0 : settled + window;
+        int window = prober != null && prober.isActive() ? 1 : peer.entry().policy().prefetchSize() + route.overtakingMessages();
+        return isStopping() || purpose == Purpose.RESOLVE ? 0 : Math.max(0, settled - trailingRejections + window);
     }
 
     @Override
@@ -351,11 +368,23 @@ final class RouteSender extends RouteAttachment implements PeerSender.Handler, L
 
     @Override
     public void deliver(Delivery delivery) {
-        dispatched++;
-        if (prober != null && prober.isActive()) {
-            prober.send(delivery);
-        } else {
+        if (dispatched++ == 0) {
+            first = delivery;
+        }
+        if (prober == null || !prober.isActive()) {
             attachment().deliver(delivery);
+        } else if (!prober.send(delivery)) {
+            consumer().written(delivery.windowBytes());
+            postpone(delivery);
+        }
+    }
+
+    /** Skips a message, which stays in its queue, and replaces the attachment later so that it is sent again. */
+    private void postpone(Delivery delivery) {
+        settleLater(delivery, Outcome.RELEASED_ELSEWHERE);
+        if (!restartScheduled) {
+            restartScheduled = true;
+            loop.schedule(Math.max(MIN_RESEND_NANOS, peer.entry().maxRetryInterval().toNanos()), this::stop);
         }
     }
 
@@ -411,10 +440,17 @@ final class RouteSender extends RouteAttachment implements PeerSender.Handler, L
             cause = new ErrorCondition(alone ? AmqpError.INVALID_FIELD : AmqpError.NOT_FOUND,
                     "the peer routed a message to no queue; check its queues and bindings");
         }
+        boolean unexplained = peer.isForeign() && outcome != null && cause == null && !(outcome instanceof Accepted);
+        if (first != null && first.equals(ofLink(delivery))) {
+            first = null;
+            route.onFirstOutcome(unexplained);
+            postponesRejected = route.overtakingMessages() > 0;
+        }
         if (outcome instanceof Accepted) {
-            route.onTransferred(error() == null);
-            endProbe(delivery, true);
-            settleLater(delivery, Outcome.ACCEPTED);
+            onAccepted(delivery);
+        } else if (unexplained && postponesRejected) {
+            trailingRejections++;
+            postpone(delivery);
         } else if (cause != null && MESSAGE_ERRORS.contains(cause.getCondition())) {
             refuse(delivery, cause, Outcome.REJECTED);
         } else {
@@ -424,11 +460,24 @@ final class RouteSender extends RouteAttachment implements PeerSender.Handler, L
             if (cause != null) {
                 fail(cause);
             } else if (peer.isForeign()) {
-                fail(new ErrorCondition(LinkError.DETACH_FORCED, "the peer refused a message without giving a reason"));
+                fail(new ErrorCondition(LinkError.DETACH_FORCED, NO_REASON));
             } else {
                 stop(); // an earlier refusal has stopped the sequence
             }
             settleLater(delivery, outcome == null ? Outcome.REQUEUED : Outcome.RELEASED);
+        }
+    }
+
+    private void onAccepted(Delivery delivery) {
+        route.onTransferred(error() == null);
+        if (trailingRejections > 0) {
+            trailingRejections = 0;
+            route.onMessageRefused(NO_REASON + ", but accepts others; the link sends it again later");
+        }
+        endProbe(delivery, true);
+        settleLater(delivery, Outcome.ACCEPTED);
+        if (prober != null && prober.sendsWitness()) {
+            stop();
         }
     }
 

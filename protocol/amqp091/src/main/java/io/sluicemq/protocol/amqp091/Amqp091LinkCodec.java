@@ -98,9 +98,9 @@ public final class Amqp091LinkCodec {
     }
 
     /**
-     * Creates the local message. It keeps an invalid expiration or CC header, which then has no effect.
+     * Creates the local message.
      *
-     * @throws IllegalArgumentException with the reason, if the properties are malformed or too large
+     * @throws IllegalArgumentException with the reason, if the properties are malformed, invalid or too large
      */
     public static Message decode(WireMessage content, String peerNode, boolean keepUserId) {
         if (content.properties().length == 0) {
@@ -119,6 +119,9 @@ public final class Amqp091LinkCodec {
             properties = editor.build();
         }
         PublishMetadata metadata = PublishMetadata.of(properties, null, false);
+        if (metadata.error() != null) {
+            throw new IllegalArgumentException(metadata.error());
+        }
         Stream<String> earlier = properties.header(PATH) instanceof String path
                 ? CommaSeparatedList.split(path).stream().filter(node -> node.getBytes(UTF_8).length <= MAX_NODE_BYTES)
                         .limit(MAX_EARLIER_NODES)

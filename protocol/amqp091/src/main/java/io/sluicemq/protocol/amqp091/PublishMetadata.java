@@ -43,8 +43,7 @@ record PublishMetadata(
     private static final String BCC = "BCC";
 
     /**
-     * @param user the publisher, which the user-id property must match; null if a linked broker has accepted the
-     *     message, which then has no error
+     * @param user the publisher, which the user-id property must match; null if a linked broker has checked it
      * @param qpidJms whether the client is Qpid JMS, which sends the expiration as an absolute time
      */
     static PublishMetadata of(BasicProperties properties, @Nullable UserPrincipal user, boolean qpidJms) {
@@ -67,18 +66,17 @@ record PublishMetadata(
             // Qpid JMS sends the user of its URL, also if the login did not use it.
             forwarded = properties.edit().remove(BasicProperty.USER_ID).build();
         }
-        boolean strict = user != null;
-        long expiration = expiration(properties, strict);
+        long expiration = expiration(properties, true);
         boolean date = qpidJms && expiration >= MIN_EPOCH_MILLIS;
         boolean never = qpidJms && expiration == 0;
         List<String> ccKeys = List.of();
         List<String> bccKeys = List.of();
         DuplicateId duplicateId = null;
         if (properties.has(BasicProperty.HEADERS)) {
-            ccKeys = keys(properties, "CC", strict);
+            ccKeys = keys(properties, "CC");
             duplicateId = DuplicateId.ofHeader(properties.header(DuplicateId.HEADER));
             if (properties.hasHeader(BCC)) {
-                bccKeys = keys(properties, BCC, strict);
+                bccKeys = keys(properties, BCC);
                 forwarded = forwarded.edit().removeHeader(BCC).build();
             }
         }
@@ -119,21 +117,18 @@ record PublishMetadata(
         return expiration >= MIN_EPOCH_MILLIS ? expiration : 0;
     }
 
-    private static List<String> keys(BasicProperties properties, String name, boolean strict) {
+    private static List<String> keys(BasicProperties properties, String name) {
         if (!properties.hasHeader(name)) {
             return List.of();
         }
         if (!(properties.header(name) instanceof List<?> list)) {
-            if (strict) {
-                throw notAList(name);
-            }
-            return List.of();
+            throw notAList(name);
         }
         List<String> keys = new ArrayList<>(list.size());
         for (Object key : list) {
             if (key instanceof String text) {
                 keys.add(text);
-            } else if (strict) {
+            } else {
                 throw notAList(name);
             }
         }

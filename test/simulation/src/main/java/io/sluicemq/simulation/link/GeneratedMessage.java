@@ -56,6 +56,16 @@ record GeneratedMessage(long id, String queue, Kind kind, Message message) {
             case DIRECT_REPLY_TO -> editor.set(BasicProperty.REPLY_TO, "amq.rabbitmq.reply-to");
             case FATAL -> editor.setHeader("h", FATAL_TEXT);
         }
+        return of(id, queue, kind, editor, bodyBytes);
+    }
+
+    /** Returns a message of a fixed size, which is {@link Kind#FATAL} or has no unusual properties. */
+    static GeneratedMessage of(long id, String queue, Kind kind, int bodyBytes) {
+        return of(id, queue, kind, BasicProperties.EMPTY.edit().set(BasicProperty.DELIVERY_MODE, 2).setHeader(ID, id)
+                .setHeader("h", kind == Kind.FATAL ? FATAL_TEXT : ""), bodyBytes);
+    }
+
+    private static GeneratedMessage of(long id, String queue, Kind kind, BasicPropertiesEditor editor, int bodyBytes) {
         return new GeneratedMessage(id, queue, kind, new Message(Amqp091MessageFormat.INSTANCE, "", queue, List.of(),
                 editor.build().bytes(), SimulatedMessageFormat.body(id, bodyBytes), true, 0, Message.NO_TTL, null));
     }

@@ -28,6 +28,8 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.TimeUnit;
+import io.netty.buffer.ByteBuf;
+import io.sluicemq.simulation.link.GeneratedMessage.Kind;
 import java.util.function.Consumer;
 
 /**
@@ -60,6 +62,9 @@ public final class PeerSimulation extends SimulatedBrokers {
     private long withheldMemory;
     private boolean finishing;
     private int faults;
+    private boolean dropsSilently;
+    private boolean repaired;
+    private Map<String, Object> destinationArguments = Map.of();
 
     /** @param refused the messages that were dead-lettered or stayed in their queue */
     public record Totals(long crossed, long refused, long faults) {
@@ -85,6 +90,61 @@ public final class PeerSimulation extends SimulatedBrokers {
         } catch (RuntimeException | AssertionError e) {
             throw simulation.failure("repeat with: test/run simulate-links --seeds 1 --seed " + seed + " --steps "
                     + steps + "\n" + simulation.peer, e);
+        }
+    }
+
+    /** How a peer refuses messages without giving a reason. */
+    enum Silence {
+        /** It drops the socket at two messages, which must be dead-lettered. */
+        DROPS_SOME,
+        /** It drops the socket at every message until it is repaired, and then all must cross. */
+        DROPS_ALL,
+        /** It rejects two messages that exceed its queue's limit, which must stay in their queue. */
+        REJECTS_SOME
+    }
+
+    /** Sends two messages that the peer refuses silently, and twelve behind them. */
+    static Totals run(long seed, Silence silence) {
+        PeerSimulation simulation = new PeerSimulation(seed);
+        try {
+            simulation.runSilently(silence);
+            return new Totals(simulation.crossed.size(), simulation.refused.size(), 0);
+        } catch (RuntimeException | AssertionError e) {
+            throw simulation.failure(silence + " " + simulation.peer, e);
+        }
+    }
+
+    private void runSilently(Silence silence) {
+        dropsSilently = true;
+        finishing = true;
+        destinationArguments = Map.of("x-max-length-bytes", 1000, "x-overflow", "reject-publish");
+        start();
+        boolean rejects = silence == Silence.REJECTS_SOME;
+        String queue = PUSHED.get(rejects ? 1 : 0);
+        on(0, client -> client.subscribe(DEAD_LETTERS));
+        on(1, client -> client.subscribe(queue));
+        for (int id = 0; id < 14; id++) {
+            Kind kind = id >= 2 && silence != Silence.DROPS_ALL ? Kind.ORDINARY : rejects ? Kind.OVERSIZED : Kind.FATAL;
+            GeneratedMessage message = GeneratedMessage.of(id, queue, kind, kind == Kind.OVERSIZED ? 2000 : 10);
+            generated.add(message);
+            on(0, client -> client.publish(message));
+            runFor(TICK_NANOS);
+        }
+        runFor(QUIET_NANOS);
+        repaired = true;
+        if (!rejects) {
+            finish();
+            return;
+        }
+        expectSuccess(nodes.getFirst().links.apply(List.of(), List.of()));
+        runUntilQuiet(QUIET_NANOS);
+        on(0, client -> client.subscribe(queue));
+        runUntilQuiet(QUIET_NANOS);
+    }
+
+    private void runFor(long nanos) {
+        for (long end = elapsedNanos() + nanos; elapsedNanos() < end;) {
+            passTime(stepAll(1) ? TICK_NANOS / 100 : TICK_NANOS);
         }
     }
 
@@ -124,16 +184,20 @@ public final class PeerSimulation extends SimulatedBrokers {
         AnonymousLinkLogin login = new AnonymousLinkLogin("link");
         Duration timeout = Duration.ofMillis(500);
         return switch (peer) {
-            case AMQP_0_9_1 -> new FragilePeer(
+            case AMQP_0_9_1 -> fragile(
                     new Amqp091Protocol(node.engine, login, new Amqp091Options("1", oneOf(random, 4, 2047),
                             GeneratedMessage.FRAME_BYTES, 60, timeout, timeout, maxMessageBytes(), 10, 4096,
                             RemainderSelector::new)).open(transport),
                     transport, out -> FrameEncoder.connectionClose(out, WireVersion.AMQP_0_9_1, 541, "crashed", 0));
-            case OTHER_AMQP_1_0_PRODUCT -> new FragilePeer(
+            case OTHER_AMQP_1_0_PRODUCT -> fragile(
                     new Amqp10Protocol(node.engine, login, node.protocolOptions, (_, _, _) -> null).open(transport),
                     transport, FragilePeer::writeAmqp10Close);
             case SLUICEMQ -> super.accept(node, transport);
         };
+    }
+
+    private ProtocolEngine fragile(ProtocolEngine server, TransportConnection transport, Consumer<ByteBuf> close) {
+        return repaired ? server : new FragilePeer(server, transport, dropsSilently ? _ -> {} : close);
     }
 
     private Share linkMemory() {
@@ -149,7 +213,8 @@ public final class PeerSimulation extends SimulatedBrokers {
             case OVERSIZED -> true;
             case FATAL -> pushed && peer != Peer.SLUICEMQ;
             case HEADER_NEAR_FRAME_SIZE -> peer == Peer.AMQP_0_9_1;
-            case INVALID_EXPIRATION, INVALID_KEYS, DIRECT_REPLY_TO -> pushed && peer == Peer.AMQP_0_9_1;
+            case INVALID_EXPIRATION, INVALID_KEYS -> peer == Peer.AMQP_0_9_1;
+            case DIRECT_REPLY_TO -> pushed && peer == Peer.AMQP_0_9_1;
         };
     }
 
@@ -201,7 +266,7 @@ public final class PeerSimulation extends SimulatedBrokers {
                     ? Map.of("x-dead-letter-exchange", "", "x-dead-letter-routing-key", DEAD_LETTERS)
                     : Map.of()));
             on(1 - sourceOf(queue), client -> client.declare(queue,
-                    queue.endsWith("bounded") ? Map.of("x-max-length", 3, "x-overflow", "reject-publish") : Map.of()));
+                    queue.endsWith("bounded") ? Map.of("x-max-length", 3, "x-overflow", "reject-publish") : destinationArguments));
         }
         runUntilQuiet(TICK_NANOS);
         reloadLinks(nodes.getFirst());

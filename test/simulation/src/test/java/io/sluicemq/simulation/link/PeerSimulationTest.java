@@ -6,6 +6,7 @@ import io.sluicemq.simulation.SimulationSeeds;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
 @Tag("full")
@@ -23,6 +24,14 @@ class PeerSimulationTest {
 
         assertThat(totals.crossed()).isPositive();
         assertThat(totals.faults()).isPositive();
+    }
+
+    /** The odd seeds have an AMQP 1.0 peer. */
+    @ParameterizedTest
+    @CsvSource({"0,DROPS_SOME,2", "1,DROPS_SOME,2", "2,DROPS_ALL,0", "5,DROPS_ALL,0", "0,REJECTS_SOME,2", "2,REJECTS_SOME,2",
+        "4,REJECTS_SOME,2", "6,REJECTS_SOME,2"})
+    void shouldTellAPoisonMessageFromAFailingPeer(long seed, PeerSimulation.Silence silence, long refused) {
+        assertThat(PeerSimulation.run(seed, silence)).isEqualTo(new PeerSimulation.Totals(14 - refused, refused, 0));
     }
 
     @Test

@@ -26,6 +26,8 @@ final class ForwardingConsumer extends QueueConsumer {
     private final LinkConsumerSpec link;
     private final List<String> newPath;
     private final LongHashSet skipped;
+    /** Unlike the skipped messages, these are offered to the connection's next consumer. */
+    private final LongHashSet postponed = new LongHashSet();
     private final Runnable onExcluded;
 
     /** Whether the peer has a consumer for every message that passes the link's filter. */
@@ -143,8 +145,13 @@ final class ForwardingConsumer extends QueueConsumer {
         }
     }
 
+    void postpone(QueueEntry entry) {
+        postponed.add(key(entry));
+    }
+
     private boolean isSkipped(QueueEntry entry) {
-        return !skipped.isEmpty() && (skipped.size() >= MAX_SKIPPED || skipped.contains(key(entry)));
+        int count = skipped.size() + postponed.size();
+        return count > 0 && (count >= MAX_SKIPPED || skipped.contains(key(entry)) || postponed.contains(key(entry)));
     }
 
     /** Identifies a message across paging and compaction. */

@@ -248,7 +248,10 @@ public final class LinkConsumer {
             case RELEASED, RETURNED, REQUEUED -> Outcome.RELEASED;
             case REJECTED, DEAD_LETTERED, POISONED, UNDELIVERABLE ->
                 refused(entry, delivery.deaths, delivery.refusal, outcome == Outcome.POISONED);
-            case RELEASED_ELSEWHERE, RETURNED_ELSEWHERE, REQUEUED_ELSEWHERE -> skip(entry, false);
+            case RELEASED_ELSEWHERE, RETURNED_ELSEWHERE, REQUEUED_ELSEWHERE -> {
+                consumer.postpone(entry);
+                yield Outcome.RELEASED;
+            }
         };
     }
 
