@@ -55,15 +55,23 @@ public final class LoopTimeScheduler {
         this.period = new SnapshotRef<>(new Period(loop.nanoTime(), 0, 0, List.of()));
     }
 
-    /** Returns the meter for a new connection of an application or source address, which the caller closes. */
+    /** Returns the meter for a new connection of a user or source address, which the caller closes. */
     public Meter open(Holder holder) {
+        return open(holder, "");
+    }
+
+    /**
+     * Returns the meter for a new connection of an application. A client can invent applications, so a user's turns are
+     * divided among its source addresses first.
+     */
+    public Meter open(Holder holder, String source) {
         Account account = accounts.computeIfAbsent(holder.enclosing(Holder.Kind.USER), Account::new);
         Application application = account.applications.computeIfAbsent(holder, Application::new);
         application.connections++;
         if (account.connections++ == 0) {
             openAccounts++;
         }
-        return new Meter(account, application);
+        return new Meter(account, application, source);
     }
 
     /** Returns the application or user that has used the most time recently, or null if the loop has no connections. */
@@ -153,7 +161,7 @@ public final class LoopTimeScheduler {
     private record Waiter(long virtualNanos, long sequence, Meter meter, Runnable resume) implements Runnable {
         @Override
         public void run() {
-            meter.application.waiting--;
+            meter.addWaiting(-1);
             resume.run();
         }
     }
@@ -161,8 +169,6 @@ public final class LoopTimeScheduler {
     private static final class Application {
         final Holder holder;
         int connections;
-        /** Each weighs the time of the others, so that all together get the turns of one. */
-        int waiting;
         long periodNanos;
 
         Application(Holder holder) {
@@ -173,6 +179,8 @@ public final class LoopTimeScheduler {
     private final class Account {
         final Holder user;
         final Map<Holder, Application> applications = new HashMap<>(2);
+        /** The number of waiting connections of each application, by source address. */
+        final Map<String, Map<Holder, Integer>> waitingBySource = new HashMap<>(0);
         final PriorityQueue<Waiter> waiting =
                 new PriorityQueue<>(1,
                         Comparator.comparingLong(Waiter::virtualNanos).thenComparingLong(Waiter::sequence));
@@ -224,6 +232,7 @@ public final class LoopTimeScheduler {
     public final class Meter {
         private final Account account;
         private final Application application;
+        private final String source;
         private long virtualNanos;
         /** The time since the latest {@link #start}, without that of other meters. */
         private long lastNanos;
@@ -231,9 +240,10 @@ public final class LoopTimeScheduler {
         /** How long it may work even if others have used up the quantum, so that a waiting connection cannot starve. */
         private long guaranteedNanos;
 
-        private Meter(Account account, Application application) {
+        private Meter(Account account, Application application, String source) {
             this.account = account;
             this.application = application;
+            this.source = source;
         }
 
         /** Charges the loop's time to this connection from now on. Pass the result to {@link #stop}. */
@@ -250,8 +260,23 @@ public final class LoopTimeScheduler {
             switchTo(outer);
         }
 
+        /** The waiting connections of an application get the turns of one, and so do the applications of an address. */
         private long weighted(long nanos) {
-            return account.applications.size() == 1 ? nanos : nanos * (1 + application.waiting);
+            Map<Holder, Integer> applications =
+                    account.applications.size() == 1 ? null : account.waitingBySource.get(source);
+            if (applications == null) {
+                return nanos;
+            }
+            int others = applications.getOrDefault(application.holder, 0);
+            return nanos * (1 + others) * (applications.size() + (others == 0 ? 1 : 0));
+        }
+
+        private void addWaiting(int delta) {
+            Map<Holder, Integer> applications = account.waitingBySource.computeIfAbsent(source, _ -> new HashMap<>(2));
+            applications.merge(application.holder, delta, (before, _) -> before + delta == 0 ? null : before + delta);
+            if (applications.isEmpty()) {
+                account.waitingBySource.remove(source);
+            }
         }
 
         private void charge(long nanos) {
@@ -289,7 +314,7 @@ public final class LoopTimeScheduler {
             nanosSinceTurn = sinceNanos - loop.nanoTime();
             countYield();
             long position = Math.max(virtualNanos, account.virtualNanos) + weighted(loop.nanoTime() - sinceNanos);
-            application.waiting++;
+            addWaiting(1);
             account.waiting.add(new Waiter(position, yields, this, resume));
             account.scheduleRenewal();
         }

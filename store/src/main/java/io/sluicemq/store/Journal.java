@@ -237,7 +237,10 @@ public final class Journal {
             compactor = new JournalCompactor(this, disk, segments, tail, options, listener, this::wakeHousekeeper);
         }
         housekeeper = new SegmentHousekeeper(this, disk, segments, tail, options, workers, checkpointer, compactor,
-                () -> readers.forEach(JournalReader::wake));
+                () -> {
+            readers.forEach(JournalReader::wake);
+            notifyRelease();
+        });
         for (int i = 0; i < readers.size(); i++) {
             String name = i < options.readers() ? "journal-reader-" + i : "journal-tail-reader";
             JournalWorkerScheduler.Worker worker = workers.start(name, readers.get(i));
@@ -357,9 +360,7 @@ public final class Journal {
         if (segment.hasChunkReferences) {
             chunks.removeReference(position, records);
         }
-        if (releaseListener.get() != null && releaseListener.getAndSet(null) instanceof Runnable listener) {
-            listener.run();
-        }
+        notifyRelease();
         double sparse = options.compactionThreshold() * segment.sizeBytes();
         boolean isSparseNow = left < sparse && left + payloadBytes >= sparse;
         long releaseStep = isFull() ? SegmentHeader.BYTES : segment.sizeBytes() / RELEASE_STEPS;
@@ -371,7 +372,13 @@ public final class Journal {
         return reclaimable;
     }
 
-    /** Runs {@code listener} once, on the thread that next releases a record. It replaces an earlier one. */
+    private void notifyRelease() {
+        if (releaseListener.get() != null && releaseListener.getAndSet(null) instanceof Runnable listener) {
+            listener.run();
+        }
+    }
+
+    /** Runs {@code listener} once, on the thread that next releases a record or a segment. It replaces an earlier one. */
     public void onNextRelease(Runnable listener) {
         releaseListener.set(listener);
     }

@@ -52,9 +52,14 @@ public final class ApplicationName {
         if (arrow < 0) {
             return of(clientId.isEmpty() ? connection : clientId, "");
         }
-        int port = connection.lastIndexOf(':', arrow);
         int space = connection.indexOf(' ', arrow + " -> ".length());
-        return of(clientId.isEmpty() && space >= 0 ? connection.substring(space + 1) : clientId,
-                Holder.sourceAddress(connection.substring(0, port < 0 ? arrow : port)));
+        return of(clientId.isEmpty() && space >= 0 ? connection.substring(space + 1) : clientId, sourceOf(connection));
+    }
+
+    /** Returns the source address in the name of a connection, or an empty string if it has none. */
+    public static String sourceOf(String connection) {
+        int arrow = connection.indexOf(" -> ");
+        int port = connection.lastIndexOf(':', arrow);
+        return arrow < 0 ? "" : Holder.sourceAddress(connection.substring(0, port < 0 ? arrow : port));
     }
 }

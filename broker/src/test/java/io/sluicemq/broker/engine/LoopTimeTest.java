@@ -10,6 +10,7 @@ import java.util.concurrent.TimeUnit;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
+import java.util.stream.IntStream;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** Connections whose every step takes a millisecond share a loop with another user. */
@@ -25,7 +26,11 @@ class LoopTimeTest {
         int steps;
 
         BusyConnection(Holder user) {
-            meter = scheduler.open(user);
+            this(user, "");
+        }
+
+        BusyConnection(Holder application, String source) {
+            meter = scheduler.open(application, source);
             loop.execute(this);
         }
 
@@ -57,6 +62,19 @@ class LoopTimeTest {
                 .anyMatch(each -> each.holder().equals(GREEDY) && each.limited());
         loop.loops().passTime(TimeUnit.SECONDS.toNanos(2));
         assertThat(LoopTimeScheduler.usageOf(List.of(scheduler)).holders()).isEmpty();
+    }
+
+    @Test
+    void shouldNotGiveInventedApplicationsTheTurnsOfAnotherAddress() {
+        List<BusyConnection> many = IntStream.range(0, 50)
+                .mapToObj(i -> new BusyConnection(GREEDY.application("name " + i), "10.0.0.7")).toList();
+        BusyConnection other = new BusyConnection(GREEDY.application("shop"), "10.0.0.8");
+        for (int i = 0; i < 300; i++) {
+            loop.runIteration();
+        }
+
+        assertThat(other.steps).isGreaterThan(many.stream().mapToInt(each -> each.steps).sum() / 4);
+        assertThat(many).allMatch(each -> each.steps > 0);
     }
 
     @Test

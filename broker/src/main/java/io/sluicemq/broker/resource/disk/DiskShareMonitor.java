@@ -80,7 +80,7 @@ public final class DiskShareMonitor {
         if (Math.abs(last.capacity() - journal.space().capacityBytes())
                 > (last.capacity() - last.used()) / STEPS_PER_FREE_SPACE) {
             sampleNow();
-        } else if (anyLimited || sampling) {
+        } else if (anyLimited || reclaiming || sampling) {
             sampleLater();
         }
     }
@@ -189,7 +189,7 @@ public final class DiskShareMonitor {
             sampling = false;
             if (dueMeanwhile) {
                 sampleNow();
-            } else if (changedMeanwhile || changed || reclaiming) {
+            } else if (changedMeanwhile || changed) {
                 sampleLater();
             }
         }

@@ -18,6 +18,8 @@ import java.util.Map;
 import java.util.concurrent.Future;
 import java.util.concurrent.TimeoutException;
 import java.util.concurrent.atomic.AtomicInteger;
+import java.util.concurrent.Semaphore;
+import java.util.concurrent.TimeUnit;
 import java.util.function.BooleanSupplier;
 
 /**
@@ -33,6 +35,8 @@ final class ExhaustionWorkload {
 
     /** A user who may only read. This is also the password. */
     static final String READER = "reader";
+
+    private static final int TOPOLOGY_MESSAGES = 64;
 
     /** How long all kinds overlap. A bystander that they block must reach its limit of one second. */
     private static final Duration HOLD = Duration.ofMillis(1200);
@@ -186,7 +190,7 @@ final class ExhaustionWorkload {
                 .headers(Map.of(RandomTopology.LAST_VALUE_KEY, key)).build();
     }
 
-    /** Publishes to a {@link RandomTopology} until the workload ends, which is at least two seconds later. */
+    /** Publishes to a {@link RandomTopology} until the workload ends. Returns once it is loaded, or has blocked its producer. */
     private void startTopology() throws Exception {
         RandomTopology topology = new RandomTopology(plan.seed());
         try (Connection owner = connectAmqp(broker, USER, "topology")) {
@@ -203,16 +207,20 @@ final class ExhaustionWorkload {
         channel.confirmSelect();
         byte[] body = new byte[List.of(1, 10_000, 1 << 20).get((int) Math.floorMod(plan.seed(), 3L))];
         AtomicInteger keys = new AtomicInteger();
+        Semaphore confirms = new Semaphore(0);
         untilDisconnected(() -> {
             try {
                 channel.basicPublish("amq.topic", RandomTopology.TOPIC,
                         withKey(keys.incrementAndGet(), plan.seed() % 4 != 0), body);
                 channel.waitForConfirms();
+                confirms.release();
             } catch (ShutdownSignalException closed) {
                 throw new IOException(closed);
             }
         });
-        Thread.sleep(Duration.ofSeconds(2));
+        for (int i = 0; i < TOPOLOGY_MESSAGES && confirms.tryAcquire(BLOCKED.toMillis(), TimeUnit.MILLISECONDS); i++) {
+            clients.recordProgress();
+        }
     }
 
     /** Publishes to an offline MQTT session, or to a queue without a consumer, until the confirms stop. */
