@@ -621,6 +621,8 @@ class PagingTest {
             broker.disk.failReads(true);
             broker.advanceMillis(2000);
             assertThat(log.messages(Level.ERROR)).filteredOn(line -> line.contains("queue 'q'")).hasSize(1);
+            assertThat(log.messages(Level.ERROR)).filteredOn(line -> !line.contains("queue 'q'"))
+                    .hasSizeLessThan(2).allMatch(line -> line.contains("queue 'dead'"));
             broker.disk.failReads(false);
             broker.advanceMillis(6000);
         }

@@ -73,7 +73,7 @@ class WaitReasonTest {
             case RATE_LIMIT -> new Case("max-publish-byte-rate 1 of virtual host '/'", this::exceedPublishRate);
             case DISPATCH_RATE -> new Case("max-dispatch-rate 1 of queue 'q'", this::exceedDispatchRate);
             case CONVERSION -> new Case("the conversions", this::convertFromHungDisk);
-            case OUTPUT -> new Case("not read", this::ignoreResponses);
+            case OUTPUT -> new Case("does not read its socket", this::ignoreResponses);
             case ALARM -> new Case("disk", this::publishToFullDisk);
             case INPUT_MEMORY -> new Case("of input that this virtual host holds", this::sendIncompleteFrames);
         };
