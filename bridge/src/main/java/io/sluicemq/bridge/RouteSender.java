@@ -26,6 +26,7 @@ import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Objects;
+import java.util.concurrent.TimeUnit;
 import org.apache.qpid.protonj2.types.Symbol;
 import org.apache.qpid.protonj2.types.messaging.Accepted;
 import org.apache.qpid.protonj2.types.messaging.Rejected;
@@ -37,7 +38,6 @@ import org.apache.qpid.protonj2.types.transport.ErrorCondition;
 import org.apache.qpid.protonj2.types.transport.Flow;
 import org.apache.qpid.protonj2.types.transport.LinkError;
 import org.apache.qpid.protonj2.types.transport.Role;
-import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -330,7 +330,9 @@ final class RouteSender extends RouteAttachment implements PeerSender.Handler, L
 
     @Override
     public long dispatchLimit() {
-        int window = prober != null && prober.isActive() ? 1 : peer.entry().policy().prefetchSize() + route.overtakingMessages();
+        int window = prober != null && prober.isActive()
+                ? 1
+                : peer.entry().policy().prefetchSize() + route.overtakingMessages();
         return isStopping() || purpose == Purpose.RESOLVE ? 0 : Math.max(0, settled - trailingRejections + window);
     }
 

@@ -238,9 +238,9 @@ public final class Journal {
         }
         housekeeper = new SegmentHousekeeper(this, disk, segments, tail, options, workers, checkpointer, compactor,
                 () -> {
-            readers.forEach(JournalReader::wake);
-            notifyRelease();
-        });
+                    readers.forEach(JournalReader::wake);
+                    notifyRelease();
+                });
         for (int i = 0; i < readers.size(); i++) {
             String name = i < options.readers() ? "journal-reader-" + i : "journal-tail-reader";
             JournalWorkerScheduler.Worker worker = workers.start(name, readers.get(i));

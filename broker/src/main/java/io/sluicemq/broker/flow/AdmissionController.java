@@ -18,7 +18,7 @@ import io.sluicemq.base.MixedKeyMap;
 import io.sluicemq.broker.eventloop.QueueProxy;
 import io.sluicemq.broker.eventloop.RoutingResult;
 import io.sluicemq.broker.flow.AdmissionRequest.Stage;
-import io.sluicemq.broker.flow.SessionRateLimits.RatePermit;
+import io.sluicemq.broker.flow.SessionRateLimits.RateClaim;
 import io.sluicemq.broker.observe.metrics.LoopCounters;
 import io.sluicemq.broker.resource.capacity.CapacityAccount;
 import io.sluicemq.broker.resource.memory.InputBudget;
@@ -34,8 +34,8 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.function.Consumer;
-import java.util.stream.Stream;
 import java.util.function.Predicate;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -163,17 +163,17 @@ public final class AdmissionController {
     }
 
     private @Nullable BlockedReason rateLimit(AdmissionRequest request) {
-        if (request.permit() == null && newPermit() instanceof RatePermit permit) {
-            request.setPermit(permit);
-            request.addMessagesTo(permit);
+        if (request.claim() == null && newClaim() instanceof RateClaim claim) {
+            request.setClaim(claim);
+            request.addMessagesTo(claim);
         }
-        if (!(request.permit() instanceof RatePermit permit)) {
+        if (!(request.claim() instanceof RateClaim claim)) {
             return null;
         }
         if (isDeferred(request)) {
-            permit.overdraw();
+            claim.overdraw();
         }
-        return permit.advance(request.overdraft());
+        return claim.advance(request.overdraft());
     }
 
     /** Reserves capacity in all accounts or in none. The policy of a full account may reject the request instead. */
@@ -494,17 +494,17 @@ public final class AdmissionController {
         rates = limits;
     }
 
-    private @Nullable RatePermit newPermit() {
-        return rates != null && rates.isAnySet() ? rates.new RatePermit() : null;
+    private @Nullable RateClaim newClaim() {
+        return rates != null && rates.isAnySet() ? rates.new RateClaim() : null;
     }
 
-    /** Returns a permit for no messages with the rate limits of a route, or null if that has none. */
-    public @Nullable RatePermit rateLimitsOf(Message address, RoutingResult route) {
-        RatePermit permit = newPermit();
-        if (permit != null) {
-            permit.add(address, route.targets(), 0, 0);
+    /** Returns a claim for no messages with the rate limits of a route, or null if that has none. */
+    public @Nullable RateClaim rateLimitsOf(Message address, RoutingResult route) {
+        RateClaim claim = newClaim();
+        if (claim != null) {
+            claim.add(address, route.targets(), 0, 0);
         }
-        return permit == null || permit.isEmpty() ? null : permit;
+        return claim == null || claim.isEmpty() ? null : claim;
     }
 
     public void deferWith(PublishDeferrer value) {

@@ -10,7 +10,7 @@ import io.sluicemq.api.producer.Producer;
 import io.sluicemq.api.producer.Wait;
 import io.sluicemq.base.Loop;
 import io.sluicemq.broker.eventloop.QueueProxy;
-import io.sluicemq.broker.flow.SessionRateLimits.RatePermit;
+import io.sluicemq.broker.flow.SessionRateLimits.RateClaim;
 import io.sluicemq.broker.observe.metrics.LoopCounters;
 import io.sluicemq.broker.resource.capacity.CapacityAccount;
 import io.sluicemq.broker.settings.AddressFullPolicy;
@@ -45,7 +45,7 @@ public abstract class AdmissionRequest {
     /** Gates that already served this request. Without this it could move between several gates forever. */
     private Set<CapacityAccount> servedGates = Set.of();
     /** Null until the request has no predecessor and a rate limit may apply. */
-    private @Nullable RatePermit permit;
+    private @Nullable RateClaim claim;
 
     /** Its place in the line, or null. */
     private ProducerWaitQueue.@Nullable Run run;
@@ -154,12 +154,12 @@ public abstract class AdmissionRequest {
         return servedGates;
     }
 
-    final @Nullable RatePermit permit() {
-        return permit;
+    final @Nullable RateClaim claim() {
+        return claim;
     }
 
-    final void setPermit(@Nullable RatePermit permit) {
-        this.permit = permit;
+    final void setClaim(@Nullable RateClaim claim) {
+        this.claim = claim;
     }
 
     public final QueueProxy[] targets() {
@@ -235,11 +235,11 @@ public abstract class AdmissionRequest {
     }
 
     /** Adds the messages that count against rate limits. */
-    protected void addMessagesTo(RatePermit rates) {}
+    protected void addMessagesTo(RateClaim rates) {}
 
     final void cancelRateWait() {
-        if (permit != null) {
-            permit.cancel();
+        if (claim != null) {
+            claim.cancel();
         }
     }
 

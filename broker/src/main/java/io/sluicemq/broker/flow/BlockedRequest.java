@@ -96,7 +96,7 @@ public final class BlockedRequest implements CapacityRequest.Requester {
             case ROUTE, CONTENT, LENGTH_PROMISE -> request.startWork(condition(), this::onWorkDone);
             case PREDECESSOR, ALARM -> scheduleTimeout(); // until AdmissionController.retryBlocked
             case RATE -> {
-                requireNonNull(request.permit()).await(() -> admission.retry(request, null));
+                requireNonNull(request.claim()).await(() -> admission.retry(request, null));
                 scheduleTimeout();
             }
             case CAPACITY -> {
@@ -232,7 +232,7 @@ public final class BlockedRequest implements CapacityRequest.Requester {
     /** A call that would time out in the client passes early. Its producer then waits for credit instead. */
     private void overdrawRate() {
         if (isAwaited()) {
-            requireNonNull(request.permit()).overdraw();
+            requireNonNull(request.claim()).overdraw();
             admission.retry(request, null);
         }
     }

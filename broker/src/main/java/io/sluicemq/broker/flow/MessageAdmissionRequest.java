@@ -6,7 +6,7 @@ import io.sluicemq.api.admin.Counter;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.broker.eventloop.QueueProxy;
-import io.sluicemq.broker.flow.SessionRateLimits.RatePermit;
+import io.sluicemq.broker.flow.SessionRateLimits.RateClaim;
 import io.sluicemq.broker.observe.metrics.LoopCounters;
 import io.sluicemq.broker.resource.capacity.CapacityAccount;
 import io.sluicemq.broker.resource.capacity.ExchangeUsageCharge;
@@ -81,7 +81,7 @@ public abstract class MessageAdmissionRequest extends AdmissionRequest {
     }
 
     @Override
-    protected final void addMessagesTo(RatePermit rates) {
+    protected final void addMessagesTo(RateClaim rates) {
         rates.add(message, targets(), sizeBytes);
     }
 

@@ -16,11 +16,11 @@ import java.util.Iterator;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.OptionalLong;
 import java.util.Set;
 import java.util.function.Predicate;
 import java.util.stream.Stream;
-import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -167,7 +167,8 @@ final class ProducerWaitQueue extends AbstractCollection<AdmissionRequest> {
     /** Whether a request that waits under one of the keys, or the one that it waits for, has a key that matches. */
     boolean leadsTo(Object[] orderKeys, Predicate<Object> matches) {
         return Arrays.stream(orderKeys).map(byKey::get).filter(Objects::nonNull).flatMap(ArrayDeque::stream)
-                .flatMap(run -> Stream.of(run, run.headRun())).flatMap(run -> Arrays.stream(run.keys)).anyMatch(matches);
+                .flatMap(run -> Stream.of(run, run.headRun())).flatMap(run -> Arrays.stream(run.keys))
+                .anyMatch(matches);
     }
 
     /** Appends a request, and returns the one before it in its run, or null. */

@@ -36,7 +36,7 @@ public final class SessionRateLimits {
     private final PublishRateLimit ofUser;
     private final PublishRateLimit ofHost;
     private final SessionListener listener;
-    private final Map<RatePermit, Wait> waiting = new LinkedHashMap<>(0);
+    private final Map<RateClaim, Wait> waiting = new LinkedHashMap<>(0);
 
     private final AddressRateLimits addresses;
 
@@ -55,7 +55,7 @@ public final class SessionRateLimits {
         return listener.requestsTimeOut();
     }
 
-    /** Returns the waits of its permits. */
+    /** Returns the waits of its claims. */
     Stream<Wait> waits() {
         return waiting.values().stream();
     }
@@ -110,7 +110,7 @@ public final class SessionRateLimits {
      * them, it uses nothing of what it shares with the other addresses of its user and virtual host.
      */
     @LoopOwned
-    public final class RatePermit {
+    public final class RateClaim {
 
         private static final class Charge {
             final PublishRateLimit limit;

@@ -10,6 +10,7 @@ import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.base.RateLimiter;
 import io.sluicemq.broker.eventloop.QueueProxy;
+import io.sluicemq.broker.host.ExchangeGraph.Source;
 import io.sluicemq.broker.queue.Queue;
 import io.sluicemq.broker.queue.slowconsumer.SubscriptionTerms;
 import io.sluicemq.broker.routing.Binding;
@@ -27,7 +28,6 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
 import java.util.function.Supplier;
-import io.sluicemq.broker.host.ExchangeGraph.Source;
 import org.jspecify.annotations.Nullable;
 
 /**

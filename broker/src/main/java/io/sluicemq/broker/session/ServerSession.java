@@ -114,7 +114,8 @@ public final class ServerSession implements BrokerSession, QueueOwner, UnsentMes
         this.budget = budget;
         this.application = budget.holder().enclosing(Holder.Kind.APPLICATION);
         this.loopTime =
-                context.tasks().time().open(host.holder().user(spec.user().name()).application(spec.application()), ApplicationName.sourceOf(spec.name()));
+                context.tasks().time().open(host.holder().user(spec.user().name()).application(spec.application()),
+                        ApplicationName.sourceOf(spec.name()));
         this.admin = spec.listener() instanceof AdminListener;
         this.protocol = context.metrics().protocol(spec.protocol());
         this.connectedMillis = context.loop().currentTimeMillis();

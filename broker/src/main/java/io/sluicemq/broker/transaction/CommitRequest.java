@@ -18,7 +18,7 @@ import io.sluicemq.broker.eventloop.RoutingResult;
 import io.sluicemq.broker.flow.AdmissionController;
 import io.sluicemq.broker.flow.NetAdmissionRequest;
 import io.sluicemq.broker.flow.PublishDeferrer;
-import io.sluicemq.broker.flow.SessionRateLimits.RatePermit;
+import io.sluicemq.broker.flow.SessionRateLimits.RateClaim;
 import io.sluicemq.broker.observe.metrics.LoopCounters;
 import io.sluicemq.broker.queue.entry.CommittedMessage;
 import io.sluicemq.broker.queue.entry.QueueEntry;
@@ -226,7 +226,7 @@ final class CommitRequest extends NetAdmissionRequest implements PublishDeferrer
 
     /** An operator's move can relieve an overload, so it is not limited. */
     @Override
-    protected void addMessagesTo(RatePermit rates) {
+    protected void addMessagesTo(RateClaim rates) {
         if (!transaction.session().isAdmin()) {
             all.forEach(each -> rates.add(each.messageOrProbe(), each.route().targets(), each.sizeBytes()));
         }

@@ -7,10 +7,10 @@ import io.sluicemq.base.resource.Holder;
 import io.sluicemq.testkit.ManualLoop;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
+import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
-import java.util.stream.IntStream;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** Connections whose every step takes a millisecond share a loop with another user. */

@@ -43,7 +43,8 @@ class SubscriptionShareTest {
     private static final VirtualHostPermissions READ_ONLY = new VirtualHostPermissions() {
         @Override
         public boolean allows(Permission permission, String name) {
-            return permission != Permission.WRITE || name.startsWith("own") || name.equals("amq.fanout") || name.matches("status\\.[^.]+");
+            return permission != Permission.WRITE || name.startsWith("own") || name.equals("amq.fanout")
+                    || name.matches("status\\.[^.]+");
         }
 
         @Override
@@ -206,7 +207,8 @@ class SubscriptionShareTest {
         reader.<Void>asks(reply -> reader.client.topology().declareExchange(new ExchangeSpec("own-exchange", "fanout",
                 false, false, false, Map.of("alternate-exchange", "amq.fanout")), reply)).result();
         BindingSpec link =
-                new BindingSpec("amq.topic", path.startsWith("bound") ? "amq.fanout" : "own-exchange", true, "#", Map.of());
+                new BindingSpec("amq.topic", path.startsWith("bound") ? "amq.fanout" : "own-exchange", true, "#",
+                        Map.of());
         if (path.endsWith("after")) {
             subscribe(reader, "amq.fanout", true, Map.of("x-qpid-capacity", 1));
         }

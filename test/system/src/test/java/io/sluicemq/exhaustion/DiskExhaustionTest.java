@@ -262,7 +262,7 @@ class DiskExhaustionTest {
 
         eventually().until(() -> RecordJson
                 .read(JsonMapper.shared().readTree(broker.process().httpGet("/api/why")), WaitReport.class)
-                .waits().stream().filter(each -> each.reason().equals("alarm")).mapToInt(WaitReport.Wait::count).sum(),
+                .waits().stream().filter(each -> each.reason().equals("alarm")).mapToInt(WaitReport.Entry::count).sum(),
                 count -> count == 3);
         eventually().untilAsserted(() -> assertThat(broker.usage(Resource.DISK).holders())
                 .filteredOn(each -> "guest".equals(each.user())).isNotEmpty().allMatch(each -> each.used() < 2 << 20));

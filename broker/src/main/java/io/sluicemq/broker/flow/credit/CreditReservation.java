@@ -13,7 +13,7 @@ import io.sluicemq.broker.flow.AdmissionController;
 import io.sluicemq.broker.flow.MulticastAccounts;
 import io.sluicemq.broker.flow.RouteProbe;
 import io.sluicemq.broker.flow.RoutingView;
-import io.sluicemq.broker.flow.SessionRateLimits.RatePermit;
+import io.sluicemq.broker.flow.SessionRateLimits.RateClaim;
 import io.sluicemq.broker.resource.capacity.CapacityAccount;
 import io.sluicemq.broker.routing.RoutingTable;
 import java.util.concurrent.TimeUnit;
@@ -100,7 +100,7 @@ public final class CreditReservation implements ProducerCredits {
 
     /** Whether the request waits until a rate limit has admitted the parked messages. */
     private boolean awaitsParked;
-    private @Nullable RatePermit rateWait;
+    private @Nullable RateClaim rateWait;
 
     private boolean inRequestCall;
     private int grantedNow;
@@ -175,7 +175,7 @@ public final class CreditReservation implements ProducerCredits {
     @Override
     public int fairShare(long expectedBytes) {
         refreshPlan();
-        long share = rateLimits() instanceof RatePermit rates ? rateWindow(rates, expectedBytes) : MAX_MESSAGES;
+        long share = rateLimits() instanceof RateClaim rates ? rateWindow(rates, expectedBytes) : MAX_MESSAGES;
         for (CapacityAccount account : plan.accounts()) {
             share = Math.min(
                     share,
@@ -478,11 +478,11 @@ public final class CreditReservation implements ProducerCredits {
         }
     }
 
-    private @Nullable RatePermit rateLimits() {
+    private @Nullable RateClaim rateLimits() {
         return session.admission().rateLimitsOf(probe, plan.route());
     }
 
-    private static int rateWindow(RatePermit rates, long expectedBytes) {
+    private static int rateWindow(RateClaim rates, long expectedBytes) {
         return Math.clamp(rates.messagesPerSecond(expectedBytes) / 2, 1, MAX_MESSAGES);
     }
 
@@ -491,7 +491,7 @@ public final class CreditReservation implements ProducerCredits {
      * credit takes nothing from other producers.
      */
     private boolean mustWaitForRate() {
-        if (!(rateLimits() instanceof RatePermit rates)) {
+        if (!(rateLimits() instanceof RateClaim rates)) {
             cancelRateWait();
             return false;
         }

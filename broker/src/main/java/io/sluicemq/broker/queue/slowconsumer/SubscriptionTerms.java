@@ -14,7 +14,8 @@ import org.jspecify.annotations.Nullable;
  * @param imposedLimits replaces the address limits that its name or arguments select; null if those apply
  * @param imposedRate replaces the publish rate that its name selects; null if that applies
  */
-public record SubscriptionTerms(boolean endsAtShare, boolean endsAtOwnLimit, boolean ignoresLength, @Nullable AddressLimits imposedLimits,
+public record SubscriptionTerms(boolean endsAtShare, boolean endsAtOwnLimit, boolean ignoresLength,
+        @Nullable AddressLimits imposedLimits,
         RateLimiter.@Nullable Rate imposedRate) {
 
     public static final SubscriptionTerms KEPT = new SubscriptionTerms(false, false, false, null, null);

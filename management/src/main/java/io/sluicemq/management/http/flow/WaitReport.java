@@ -10,7 +10,7 @@ import java.util.List;
 import java.util.Map;
 
 /** The waiting connections in the response of {@code /api/why}. Shared by the HTTP API and the CLI. */
-public record WaitReport(List<Wait> waits) {
+public record WaitReport(List<Entry> waits) {
     private static final int MAX_WAITS = 50;
     private static final int MAX_NAMED_CONNECTIONS = 5;
 
@@ -22,7 +22,7 @@ public record WaitReport(List<Wait> waits) {
      * @param connections the names of the first few of them
      * @param clients the same names, each with its client ID and user
      */
-    public record Wait(
+    public record Entry(
             String virtualHost, String reason, String waitsFor, String holder, int count, long waitingMillis,
             List<String> connections,
             List<String> clients) {}
@@ -42,13 +42,13 @@ public record WaitReport(List<Wait> waits) {
                     .computeIfAbsent(new Cause(each.virtualHost(), reason, holder), _ -> new ArrayList<>())
                     .add(each));
         }
-        List<Wait> waits = new ArrayList<>();
-        groups.forEach((cause, all) -> waits.add(new Wait(
+        List<Entry> waits = new ArrayList<>();
+        groups.forEach((cause, all) -> waits.add(new Entry(
                 cause.virtualHost, cause.reason.label(), cause.reason.description(), cause.holder, all.size(),
                 all.stream().mapToLong(each -> each.waitMillis().getOrDefault(cause.reason, 0L)).max().orElse(0),
                 all.stream().limit(MAX_NAMED_CONNECTIONS).map(ConnectionView::name).toList(),
                 all.stream().limit(MAX_NAMED_CONNECTIONS).map(ConnectionView::label).toList())));
-        waits.sort(Comparator.comparingInt(Wait::count).reversed());
+        waits.sort(Comparator.comparingInt(Entry::count).reversed());
         return new WaitReport(waits.stream().limit(MAX_WAITS).toList());
     }
 }

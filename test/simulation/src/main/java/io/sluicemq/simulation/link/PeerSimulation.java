@@ -2,6 +2,7 @@ package io.sluicemq.simulation.link;
 
 import static io.sluicemq.simulation.SimulationProfile.oneOf;
 
+import io.netty.buffer.ByteBuf;
 import io.sluicemq.api.link.LinkConfig;
 import io.sluicemq.api.link.LinkPeerConfig;
 import io.sluicemq.api.link.LinkPolicy;
@@ -20,6 +21,7 @@ import io.sluicemq.protocol.amqp091.codec.WireVersion;
 import io.sluicemq.protocol.amqp10.Amqp10Protocol;
 import io.sluicemq.simulation.InvariantViolationError;
 import io.sluicemq.simulation.SimulationProfile;
+import io.sluicemq.simulation.link.GeneratedMessage.Kind;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Arrays;
@@ -28,8 +30,6 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.TimeUnit;
-import io.netty.buffer.ByteBuf;
-import io.sluicemq.simulation.link.GeneratedMessage.Kind;
 import java.util.function.Consumer;
 
 /**
@@ -266,7 +266,9 @@ public final class PeerSimulation extends SimulatedBrokers {
                     ? Map.of("x-dead-letter-exchange", "", "x-dead-letter-routing-key", DEAD_LETTERS)
                     : Map.of()));
             on(1 - sourceOf(queue), client -> client.declare(queue,
-                    queue.endsWith("bounded") ? Map.of("x-max-length", 3, "x-overflow", "reject-publish") : destinationArguments));
+                    queue.endsWith("bounded")
+                            ? Map.of("x-max-length", 3, "x-overflow", "reject-publish")
+                            : destinationArguments));
         }
         runUntilQuiet(TICK_NANOS);
         reloadLinks(nodes.getFirst());

@@ -62,7 +62,7 @@ final class BlockedProducerReport {
         Set<String> listed = shown.addresses().stream().flatMap(address -> address.blockedProducers().stream())
                 .map(BlockedProducer::connection).collect(Collectors.toSet());
         List<String> lines = new ArrayList<>();
-        for (WaitReport.Wait wait : report.waits()) {
+        for (WaitReport.Entry wait : report.waits()) {
             if (!wait.reason().equals(WaitReason.FULL_ADDRESS.label()) || !listed.containsAll(wait.connections())) {
                 lines.add(UnitFormat.count(wait.count(), "connection") + " in virtual host " + wait.virtualHost()
                         + " waiting for " + wait.waitsFor());
