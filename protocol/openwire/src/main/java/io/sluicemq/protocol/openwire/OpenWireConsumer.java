@@ -315,10 +315,12 @@ final class OpenWireConsumer {
     }
 
     private boolean isExact(AcknowledgeMessages ack, long first, long last, int count) {
+        if (isCurrent(ack)) {
+            return ranges.isExact(first, last, count);
+        }
+        // If the ends have changed places, the client consumed other messages than those between them.
         long from = Math.min(first, last);
-        return isCurrent(ack)
-                ? ranges.isExact(first, last, count)
-                : from >= 0 && ranges.count(from, Math.max(first, last)) == count;
+        return from >= 0 && (first <= last || count <= 2) && ranges.count(from, Math.max(first, last)) == count;
     }
 
     /** A range from before a failover can have a different order now, and so include other messages. */

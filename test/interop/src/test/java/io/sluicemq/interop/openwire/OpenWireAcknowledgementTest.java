@@ -22,6 +22,7 @@ import java.util.UUID;
 import javax.transaction.xa.XAResource;
 import javax.transaction.xa.Xid;
 import org.apache.activemq.ActiveMQConnection;
+import org.apache.activemq.ActiveMQConnectionFactory;
 import org.apache.activemq.ActiveMQMessageConsumer;
 import org.apache.activemq.ActiveMQXAConnectionFactory;
 import org.apache.activemq.command.ActiveMQQueue;
@@ -141,6 +142,24 @@ class OpenWireAcknowledgementTest extends OpenWireTestBase {
         connection.close();
         assertThat(lab.drain(name)).containsExactly("c4");
         expect(session(connect("")).createConsumer(new ActiveMQQueue(dead)), "a4", "b4");
+    }
+
+    /** The client has kept the delivery of "d4" from an earlier connection, and consumed it before "a4" and "b4". */
+    @Test
+    void shouldNotRemoveAnUnconsumedMessageWhenAFailoverReversesARange() throws Exception {
+        ActiveMQConnection connection = (ActiveMQConnection) lab.closing(
+                new ActiveMQConnectionFactory("failover:(" + url() + ")").createConnection("guest", "guest"));
+        connection.start();
+        MessageConsumer consumer = prefetch(connection.createSession(false, Session.CLIENT_ACKNOWLEDGE), "4444");
+        MessageAck ack =
+                new MessageAck((ActiveMQTextMessage) expect(consumer, "a4", "b4"), MessageAck.STANDARD_ACK_TYPE, 3);
+        MessageId stale = ((ActiveMQTextMessage) expect(consumer, "c4", "d4")).getMessageId().copy();
+        stale.setBrokerSequenceId(0);
+        ack.setFirstMessageId(stale);
+        ack.setConsumerId(((ActiveMQMessageConsumer) consumer).getConsumerId());
+        connection.syncSendPacket(ack);
+        connection.close();
+        assertThat(lab.drain(name)).containsExactly("a4", "b4", "c4", "d4");
     }
 
     // ---- XA
