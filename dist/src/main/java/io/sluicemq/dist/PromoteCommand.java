@@ -15,7 +15,7 @@ import picocli.CommandLine.Option;
         description = "Turn a standby into a broker.",
         footer = {
             "",
-            "Prints what will be lost first. Without --yes, acts only if the source was fenced.",
+            "Prints what will be lost first. Without --yes, acts only if the source confirms its fence.",
             "Exit codes: 0 promoted, 1 refused or failed, 2 unusable directory.",
             "",
             "  sluicemq promote --dry-run",

@@ -70,6 +70,7 @@ final class ConfigReloader {
     /** @param actor the actor recorded in the audit log */
     synchronized ReloadResult reload(String actor) throws ConfigException {
         runtime.requireRunning();
+        runtime.site().requireUnfenced();
         Path file = started.source().file();
         if (file == null) {
             throw new IllegalStateException("this broker was started without a configuration file");

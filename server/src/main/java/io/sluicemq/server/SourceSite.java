@@ -147,6 +147,13 @@ final class SourceSite {
                 : closed ? Optional.of(new StandbyView(OptionalLong.empty(), true)) : Optional.empty();
     }
 
+    /** A change after the fence would be missing from a copy that already counts as complete. */
+    void requireUnfenced() {
+        if (closed) {
+            throw new IllegalStateException(FENCED + " for a switch to its standby, and accepts no changes");
+        }
+    }
+
     private Serving requireServing() {
         runtime.requireServing();
         return Optional.ofNullable(serving)

@@ -22,10 +22,14 @@ import io.sluicemq.server.standby.Standby;
 import java.io.IOException;
 import java.io.PrintWriter;
 import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Instant;
 import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.Executor;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicBoolean;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -42,9 +46,18 @@ public final class StandbyProcess implements AutoCloseable {
     /** A path that drops packets must not keep an operator waiting for every source's timeout. */
     private static final long LAST_ROUND_SECONDS = 3;
 
+    /** The wait for a fenced source to confirm that it still is. It is below the admin socket's response timeout. */
+    private static final long CONFIRMATION_SECONDS = 20;
+
+    /** The status of a promotion that still verifies the copy. The client repeats its request. */
+    private static final int IN_PROGRESS = 202;
+
+    /** Closing the admin socket at once could cut the response to a promotion off. */
+    private static final Executor AFTER_RESPONSE = CompletableFuture.delayedExecutor(1, TimeUnit.SECONDS);
+
     private final ReloadableConfig source;
     private final Standby standby;
-    /** Completes after the response to the promotion has been sent. */
+    private final AtomicBoolean promoting = new AtomicBoolean();
     private final CompletableFuture<Void> promoted = new CompletableFuture<>();
     private @Nullable AdminSocket admin;
     private @Nullable HttpServer http;
@@ -97,7 +110,7 @@ public final class StandbyProcess implements AutoCloseable {
             SighupHandler.install(process::reload);
             out.println("SluiceMQ standby running");
             out.flush();
-            Object outcome = CompletableFuture.anyOf(process.promoted, process.standby.failure()).join();
+            Object outcome = process.outcome().thenApplyAsync(each -> each, AFTER_RESPONSE).join();
             Runtime.getRuntime().removeShutdownHook(exit);
             if (outcome instanceof String reason) {
                 throw new StartupException(reason, null);
@@ -110,6 +123,11 @@ public final class StandbyProcess implements AutoCloseable {
             return StandaloneServer.EXIT_FAILED;
         }
         return StandaloneServer.run(options, out, err);
+    }
+
+    /** Completes with null after a promotion, or with the reason for which the standby has failed. */
+    private CompletableFuture<Object> outcome() {
+        return CompletableFuture.anyOf(promoted, standby.failure());
     }
 
     public Standby standby() {
@@ -133,29 +151,66 @@ public final class StandbyProcess implements AutoCloseable {
 
     private ApiResponse administer(HttpApi.Request request) {
         return switch (request.method() + " " + request.rawPath()) {
-            case "GET " + STATUS_PATH -> {
-                standby.copyNow().completeOnTimeout(null, LAST_ROUND_SECONDS, TimeUnit.SECONDS).join();
-                ObjectNode json = ApiJson.object().set("problems", ApiJson.value(standby.problems()));
-                standby.status().ifPresent(status -> json.put("recovery_point", status.recoveryPointMillis())
-                        .put("final", status.isFinal()).put("description", status.description()));
-                yield ApiResponse.of(json);
-            }
+            case "GET " + STATUS_PATH -> status();
             case "POST " + PROMOTE_PATH -> promote("true".equals(request.query().get("accept_loss")));
             case "POST /api/reload" -> reload();
             default -> observe(request);
         };
     }
 
+    private ApiResponse status() {
+        if (promoting.get()) {
+            return ApiResponse.of(ApiJson.object().put("promoting", true));
+        }
+        long seconds =
+                standby.status().filter(Standby.Status::isFinal).isPresent()
+                        ? CONFIRMATION_SECONDS
+                        : LAST_ROUND_SECONDS;
+        boolean reached = standby.copyNow().thenApply(_ -> standby.problems().isEmpty())
+                .completeOnTimeout(false, seconds, TimeUnit.SECONDS).join();
+        ObjectNode json = ApiJson.object().set("problems", ApiJson.value(standby.problems()));
+        standby.status().ifPresent(status -> json.put("recovery_point", status.recoveryPointMillis())
+                .put("final", status.isFinal() && reached)
+                .put("description", reached ? status.description() : describeUnconfirmed(status)));
+        return ApiResponse.of(json);
+    }
+
+    /** A fence can be lifted, so only the source can tell whether a final copy is still complete. */
+    private static String describeUnconfirmed(Standby.Status status) {
+        return status.isFinal()
+                ? "The source was fenced and the copy was complete at "
+                        + Instant.ofEpochMilli(status.recoveryPointMillis()) + ", but the source has not confirmed that"
+                        + " it is still fenced. If the fence has been lifted, whatever it has confirmed since is lost."
+                : status.description();
+    }
+
+    /** Starts the only promotion, which may verify the copy for longer than any request can last, and reports on it. */
     private ApiResponse promote(boolean acceptLoss) {
         try {
-            standby.promote(acceptLoss);
+            standby.requirePromotable(acceptLoss || promoting.get());
         } catch (IOException e) {
             return ApiResponse.error(409, "not_promoted", e.getMessage());
         }
-        LogEvent.STANDBY_PROMOTED.log(LOG, "Promoted this standby. {}", standby.status().orElseThrow().description());
-        // Closing the admin socket at once could cut the response off.
-        promoted.completeOnTimeout(null, 1, TimeUnit.SECONDS);
-        return ApiResponse.of(ApiJson.object());
+        if (promoting.compareAndSet(false, true)) {
+            Thread.ofPlatform().daemon().name("sluicemq-promotion").start(() -> runPromotion(acceptLoss));
+        }
+        return outcome()
+                .thenApply(outcome -> outcome instanceof String reason
+                        ? ApiResponse.error(409, "not_promoted", reason)
+                        : ApiResponse.of(ApiJson.object()))
+                .completeOnTimeout(ApiResponse.of(IN_PROGRESS, ApiJson.object()), 1, TimeUnit.SECONDS).join();
+    }
+
+    private void runPromotion(boolean acceptLoss) {
+        try {
+            standby.promote(acceptLoss);
+            Standby.Status status = standby.status().orElseThrow();
+            LogEvent.STANDBY_PROMOTED.log(LOG, "Promoted this standby. {}",
+                    acceptLoss ? describeUnconfirmed(status) : status.description());
+            promoted.complete(null);
+        } catch (IOException e) {
+            LOG.debug("The promotion failed, which the standby reports as its failure", e);
+        }
     }
 
     private ApiResponse reload() {
@@ -208,7 +263,7 @@ public final class StandbyProcess implements AutoCloseable {
             }
             try (DataDirectory locked = DataDirectory.open(data)) {
                 Standby.Status status = Standby.statusOf(locked);
-                if (!proceeds(status.description(), status.isFinal(), consent, out)) {
+                if (!proceeds(describeUnconfirmed(status), false, consent, out)) {
                     return consent == Consent.DRY_RUN ? 0 : 1;
                 }
                 Standby.promote(locked, allowCorrupt);
@@ -236,7 +291,11 @@ public final class StandbyProcess implements AutoCloseable {
             throws IOException, AdminSocketUnreachableException {
         AdminSocketClient.Response status = AdminSocketClient.request(data, "GET", STATUS_PATH, null);
         if (!status.isSuccess()) {
-            throw new IOException("the process in " + data + " is not a standby");
+            throw new IOException("the process in " + data + " is not a standby, or has already been promoted");
+        }
+        if (status.json().has("promoting")) {
+            out.println("A promotion is already in progress.");
+            return consent == Consent.DRY_RUN ? 0 : awaitPromotion(data, consent, out);
         }
         status.json().path("problems").forEach(each -> out.println("Cannot copy from " + each.asString()));
         if (!status.json().has("description")) {
@@ -246,12 +305,34 @@ public final class StandbyProcess implements AutoCloseable {
                 out)) {
             return consent == Consent.DRY_RUN ? 0 : 1;
         }
-        AdminSocketClient.Response response = AdminSocketClient.request(
-                data, "POST", PROMOTE_PATH + "?accept_loss=" + (consent == Consent.ACCEPT_LOSS), ApiJson.object());
-        if (!response.isSuccess()) {
-            throw new IOException(response.reason());
+        return awaitPromotion(data, consent, out);
+    }
+
+    /** Without an answer, the directory decides: the rename of its journal is the promotion. */
+    private static int awaitPromotion(Path data, Consent consent, PrintWriter out) throws IOException {
+        out.println("Verifying the copy. The promotion continues if this command is interrupted.");
+        out.flush();
+        String target = PROMOTE_PATH + "?accept_loss=" + (consent == Consent.ACCEPT_LOSS);
+        String problem;
+        try {
+            AdminSocketClient.Response response;
+            do {
+                response = AdminSocketClient.request(data, "POST", target, ApiJson.object());
+            } while (response.status() == IN_PROGRESS);
+            if (response.status() == 200) {
+                out.println(
+                        "Promoted. The process continues as the broker; from now on, start it with 'sluicemq serve'.");
+                return 0;
+            }
+            problem = response.reason();
+        } catch (AdminSocketUnreachableException e) {
+            problem = e.getMessage() + ". If the standby still runs, the promotion may continue; see its log and repeat"
+                    + " this command";
         }
-        out.println("Promoted. The process continues as the broker; from now on, start it with 'sluicemq serve'.");
+        if (!Files.isDirectory(data.resolve(DataDirectory.JOURNAL_DIRECTORY)) || DataDirectory.isStandby(data)) {
+            throw new IOException("not promoted: " + problem);
+        }
+        out.println("Promoted, but the process has not confirmed it. If no broker runs, start 'sluicemq serve'.");
         return 0;
     }
 

@@ -9,14 +9,27 @@ import com.rabbitmq.client.Channel;
 import com.rabbitmq.client.Connection;
 import com.rabbitmq.client.ConnectionFactory;
 import com.rabbitmq.client.MessageProperties;
+import io.sluicemq.cluster.net.NodeConnection;
+import io.sluicemq.cluster.net.NodeNetwork;
+import io.sluicemq.cluster.net.NodeRequest;
+import io.sluicemq.cluster.net.SnapshotRead;
 import io.sluicemq.management.AdminSocketClient;
 import io.sluicemq.management.http.route.ApiJson;
 import io.sluicemq.server.StandbyProcess.Consent;
+import io.sluicemq.server.config.format.ConfigException;
+import io.sluicemq.server.standby.Standby;
+import io.sluicemq.server.users.UsersFile;
 import io.sluicemq.testkit.TestCertificates;
+import java.io.IOException;
 import java.io.PrintWriter;
 import java.net.ServerSocket;
+import java.net.Socket;
+import java.net.SocketException;
+import java.nio.ByteBuffer;
+import java.nio.channels.FileChannel;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.nio.file.StandardOpenOption;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
@@ -24,10 +37,13 @@ import java.util.Map;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 
 @Tag("full")
 class StandbyIT {
     private static final Duration TIMEOUT = Duration.ofSeconds(60);
+    private static final String SOURCE = "standby source";
 
     private final PrintWriter out = new PrintWriter(System.out, true);
 
@@ -36,23 +52,19 @@ class StandbyIT {
 
     @Test
     void shouldSwitchThereAsPlannedAndBackAfterALoss() throws Exception {
-        try (var first = new ServerSocket(0); var second = new ServerSocket(0)) {
-            configure("a", first.getLocalPort(), second.getLocalPort());
-            configure("b", second.getLocalPort(), first.getLocalPort());
-        }
+        configurePair("");
         try (SluiceMQ a = serve("a"); StandbyProcess b = standby("b")) {
             assertThat(publish(a, 100)).isEqualTo(100);
             awaitCopy(b);
             assertThat(promote("b", Consent.LOSSLESS)).isEqualTo(1);
             publish(a, 5);
-            assertThat(AdminSocketClient.request(data("a"), "POST", "/api/fence", ApiJson.object()).status())
-                    .isEqualTo(200);
-            assertThatThrownBy(() -> publish(a, 1)).isInstanceOf(java.io.IOException.class);
+            fence("a", true);
+            assertThatThrownBy(() -> publish(a, 1)).isInstanceOf(IOException.class);
             await().atMost(TIMEOUT).until(() -> b.standby().status().orElseThrow().isFinal());
-            assertThat(promote("b", Consent.LOSSLESS)).isZero();
+            await().atMost(TIMEOUT).until(() -> promote("b", Consent.LOSSLESS) == 0);
         }
         try (SluiceMQ a = serve("a")) {
-            assertThatThrownBy(() -> publish(a, 1)).isInstanceOf(java.io.IOException.class);
+            assertThatThrownBy(() -> publish(a, 1)).isInstanceOf(IOException.class);
         }
         try (SluiceMQ b = serve("b")) {
             assertThat(publish(b, 1)).isEqualTo(106);
@@ -113,20 +125,202 @@ class StandbyIT {
             awaitCopy(b);
             await().atMost(TIMEOUT).ignoreExceptions().until(() -> publish(y, 0) == 40);
             publish(y, 2);
-            assertThat(AdminSocketClient.request(data("y"), "POST", "/api/fence", ApiJson.object()).status())
-                    .isEqualTo(200);
+            fence("y", true);
             await().atMost(TIMEOUT).until(() -> b.standby().status().orElseThrow().isFinal());
             await().atMost(TIMEOUT).until(
                     () -> AdminSocketClient.request(data("x"), "GET", "/health/ready", null).status() == 503);
-            assertThat(promote("b", Consent.LOSSLESS)).isZero();
+            await().atMost(TIMEOUT).until(() -> promote("b", Consent.LOSSLESS) == 0);
+
+            // An operator's mistake: the old site serves again, and receives messages that the new one lacks.
+            await().atMost(TIMEOUT).ignoreExceptions().untilAsserted(() -> fence("y", false));
+            await().atMost(TIMEOUT).ignoreExceptions().until(() -> publish(y, 0) == 42);
+            publish(y, 3);
+        }
+        configure("y", "standby: {port: %d, %s, sources: ['127.0.0.1:%d']}".formatted(ports[7], tls, ports[8]));
+        try (SluiceMQ b = serve("b"); StandbyProcess y = standby("y")) {
+            assertThat(publish(b, 0)).isEqualTo(42);
+            awaitCopy(y);
+        }
+        Path export = directory.resolve("export");
+        assertThat(UnreplicatedExport.run(data("y").resolve("former-site-1"), export, out, out)).isZero();
+        assertThat(Files.readAllLines(export.resolve("1-orders.jsonl")))
+                .filteredOn(line -> !line.startsWith("{\"body\"")).hasSizeBetween(3, 45);
+        assertThat(promote("y", Consent.ACCEPT_LOSS)).isZero();
+        try (SluiceMQ y = serve("y")) {
+            assertThat(publish(y, 0)).isEqualTo(42);
+        }
+
+        configure("x", "standby: {%s}\ncluster: {node: x, %s, %s}".formatted(tls, tls, nodes));
+        assertThatThrownBy(() -> standby("x")).isInstanceOf(ConfigException.class)
+                .hasMessageContaining("standby.tls.ca overlaps");
+    }
+
+    @Test
+    void shouldResumeAfterAKillAndRefuseAWrongSource() throws Exception {
+        configurePair("");
+        Path segment = data("b").resolve("standby/log/0000000000000000.log");
+        try (SluiceMQ a = serve("a")) {
+            publish(a, 2);
+            try (StandbyProcess b = standby("b")) {
+                awaitCopy(b);
+            }
+            // A killed standby leaves bytes after the committed end, and files that its state does not list.
+            try (FileChannel file = FileChannel.open(segment, StandardOpenOption.WRITE)) {
+                file.write(ByteBuffer.wrap("torn".repeat(1000).getBytes(UTF_8)), 200_000);
+            }
+            Files.writeString(segment.resolveSibling("0000000000100000.log"), "torn");
+            publish(a, 40);
+            try (StandbyProcess b = standby("b")) {
+                awaitCopy(b);
+            }
+        }
+        byte[] state = Files.readAllBytes(data("b").resolve("standby/state"));
+        byte[] records = Files.readAllBytes(segment);
+        Files.move(data("a"), data("original"));
+        try (SluiceMQ _ = serve("a")) {
+            try (StandbyProcess b = standby("b")) {
+                await().atMost(TIMEOUT).until(() -> b.standby().problems().toString().contains("wrong source"));
+            }
+            assertThat(data("b").resolve("standby/state")).hasBinaryContent(state);
+            assertThat(segment).hasBinaryContent(records);
+            assertThat(promote("b", Consent.ACCEPT_LOSS)).isZero();
+            try (StandbyProcess b = standby("b")) { // the directory is now a broker's
+                assertThat(b.standby().failure()).succeedsWithin(TIMEOUT).asString().startsWith("wrong source");
+                assertThat(promote("b", Consent.ACCEPT_LOSS)).isEqualTo(1);
+            }
         }
         try (SluiceMQ b = serve("b")) {
             assertThat(publish(b, 0)).isEqualTo(42);
         }
     }
 
-    private void configure(String site, int port, int source) throws Exception {
-        configure(site, "standby: {port: %d, sources: ['127.0.0.1:%d']}".formatted(port, source));
+    @Test
+    void shouldNotTrustAFenceThatMayHaveBeenLiftedAndShouldCopyUsers() throws Exception {
+        configurePair("");
+        try (SluiceMQ a = serve("a"); StandbyProcess b = standby("b")) {
+            publish(a, 1);
+            assertThat(AdminSocketClient.request(data("a"), "PUT", "/api/users/ann",
+                    ApiJson.object().put("password", "secret").put("tags", "")).isSuccess()).isTrue();
+            fence("a", true);
+            assertThatThrownBy(() -> a.reloader().reload("SIGHUP")).hasMessageContaining("fenced");
+            await().atMost(TIMEOUT).until(() -> b.standby().status().filter(Standby.Status::isFinal).isPresent());
+        }
+        try (SluiceMQ _ = serve("a")) {
+            fence("a", false);
+        }
+        assertThat(promote("b", Consent.LOSSLESS)).isEqualTo(1);
+        try (StandbyProcess b = standby("b")) {
+            assertThat(promote("b", Consent.LOSSLESS)).isEqualTo(1);
+            try (SluiceMQ a = serve("a")) {
+                assertThat(publish(a, 1)).isEqualTo(2);
+                awaitCopy(b);
+                assertThat(promote("b", Consent.LOSSLESS)).isEqualTo(1);
+            }
+            synchronized (b.standby()) { // holds the promotion up, as a large copy does
+                assertThat(AdminSocketClient
+                        .request(data("b"), "POST", "/api/standby/promote?accept_loss=true", ApiJson.object()).status())
+                        .isEqualTo(202);
+                assertThat(promote("b", Consent.DRY_RUN)).isZero();
+                assertThat(data("b").resolve("log")).doesNotExist();
+            }
+            assertThat(promote("b", Consent.LOSSLESS)).isZero();
+            assertThat(promote("b", Consent.LOSSLESS)).isZero();
+            assertThat(b.standby().failure()).isNotDone();
+        }
+        try (SluiceMQ b = serve("b")) {
+            assertThat(publish(b, 0)).isEqualTo(2);
+            assertThat(AdminSocketClient.request(data("b"), "GET", "/api/users/ann", null).status()).isEqualTo(200);
+        }
+    }
+
+    @Test
+    void shouldSwitchAShard() throws Exception {
+        configurePair("shards: {name: s, secret: the secret of the shards,"
+                + " members: [{name: s, urls: ['amqp://127.0.0.1:1']}]}");
+        try (SluiceMQ a = serve("a"); StandbyProcess b = standby("b")) {
+            await().atMost(TIMEOUT).ignoreExceptions().until(() -> publish(a, 0) == 0);
+            publish(a, 2);
+            awaitCopy(b);
+            fence("a", true);
+            await().atMost(TIMEOUT).until(() -> promote("b", Consent.LOSSLESS) == 0);
+        }
+        try (SluiceMQ b = serve("b")) {
+            await().atMost(TIMEOUT).ignoreExceptions().until(() -> publish(b, 0) == 2);
+        }
+    }
+
+    @Test
+    void shouldServeAHostileCallerNothingButTheCopy() throws Exception {
+        int port = configurePair("");
+        try (SluiceMQ a = serve("a"); NodeNetwork caller = new NodeNetwork("hostile", TIMEOUT)) {
+            publish(a, 1);
+            caller.configure(new NodeNetwork.Settings(
+                    Map.of(SOURCE, new NodeNetwork.Route("127.0.0.1", 0, port)), null, null));
+            for (NodeRequest type : NodeRequest.values()) {
+                assertThatThrownBy(() -> caller.call(SOURCE, type, new byte[4])).isInstanceOf(IOException.class);
+            }
+            assertThatThrownBy(() -> caller.call(SOURCE, NodeRequest.OPEN_SNAPSHOT, new byte[1000]))
+                    .isInstanceOf(IOException.class);
+            for (SnapshotRead read : List.of(new SnapshotRead(0, 500_000, 16), new SnapshotRead(1, 0, 16),
+                    new SnapshotRead(-2, 0, 16), new SnapshotRead(0, -1, 16), new SnapshotRead(0, Long.MAX_VALUE, 16),
+                    new SnapshotRead(0, 0, Integer.MAX_VALUE))) {
+                await().atMost(TIMEOUT).ignoreExceptionsInstanceOf(IOException.class).untilAsserted(() -> {
+                    try (NodeConnection connection = caller.connect(SOURCE)) { // earlier ones may still be closing
+                        connection.call(NodeRequest.OPEN_SNAPSHOT, new byte[28]);
+                        assertThat(new SnapshotRead(0, 0, 16).call(connection)).hasSize(16);
+                        assertThatThrownBy(() -> read.call(connection)).isInstanceOf(IOException.class);
+                    }
+                });
+            }
+            try (Socket socket = new Socket("127.0.0.1", port)) {
+                ByteBuffer bytes = ByteBuffer.allocate(11 + SOURCE.length()).putInt(0x534d5102)
+                        .putShort((short) SOURCE.length()).put(SOURCE.getBytes(UTF_8)).put((byte) 100).putInt(0);
+                socket.getOutputStream().write(bytes.array());
+                assertThat(firstByteOf(socket)).as("the answer to an unknown request").isEqualTo(-1);
+            }
+            assertThat(publish(a, 1)).isEqualTo(2);
+        }
+    }
+
+    private static int firstByteOf(Socket socket) throws IOException {
+        try {
+            return socket.getInputStream().read();
+        } catch (SocketException e) {
+            return -1; // a reset
+        }
+    }
+
+    @ParameterizedTest
+    @CsvSource(delimiter = '|', quoteCharacter = '"', textBlock = """
+            standby: {port: 7680}                                                | standby.sources is missing
+            standby: {sources: [nowhere]}                                        | a host and a port
+            standby: {sources: ['192.0.2.1:7680']}                               | expected loopback addresses
+            standby: {host: 0.0.0.0}                                             | expected a loopback address
+            standby: {tls: {certificate: missing.pem, ca: missing.pem}}          | standby.tls is invalid
+            standby: {sources: ['127.0.0.1:7680']}%nusers-file: '%s'             | users-file is set
+            """)
+    void shouldRefuseAnUnsuitableConfiguration(String keys, String expected) throws Exception {
+        Path users = directory.resolve("users.yaml");
+        UsersFile.replace(users, "users: []\n");
+        configure("b", keys.formatted(users));
+        assertThatThrownBy(() -> standby("b")).isInstanceOf(ConfigException.class).hasMessageContaining(expected);
+        assertThat(data("b")).doesNotExist();
+    }
+
+    /** Makes each of the sites a and b the other's source, and returns the standby port of a. */
+    private int configurePair(String keys) throws Exception {
+        try (var a = new ServerSocket(0); var b = new ServerSocket(0)) {
+            String section = "standby: {port: %d, sources: ['127.0.0.1:%d']}\n";
+            configure("a", section.formatted(a.getLocalPort(), b.getLocalPort()) + keys);
+            configure("b", section.formatted(b.getLocalPort(), a.getLocalPort()) + keys);
+            return a.getLocalPort();
+        }
+    }
+
+    private void fence(String site, boolean fenced) throws Exception {
+        AdminSocketClient.Response response =
+                AdminSocketClient.request(data(site), "POST", "/api/fence", ApiJson.object().put("fenced", fenced));
+        assertThat(response.status()).as(response.reason()).isEqualTo(200);
     }
 
     private void configure(String site, String keys) throws Exception {

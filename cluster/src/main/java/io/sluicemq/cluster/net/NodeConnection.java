@@ -165,6 +165,9 @@ public final class NodeConnection implements AutoCloseable {
         for (int type; (type = in.read()) >= 0; remainingTicks.set(idleTicks)) {
             byte[] request = readPayload();
             if (type >= TYPES.length) {
+                if (maxFrameBytes < MAX_FRAME_BYTES) { // no handler would limit the rate of these requests
+                    throw new ProtocolException("unsupported request type " + type);
+                }
                 writeFrame(FAILURE, ("unsupported request type " + type).getBytes(UTF_8));
             } else {
                 handle(handler, TYPES[type], request);

@@ -13,6 +13,7 @@ import io.sluicemq.base.option.OptionType;
 import io.sluicemq.server.config.format.ConfigException;
 import io.sluicemq.server.config.listener.ListenerConfigKeys;
 import io.sluicemq.server.config.listener.TlsConfig;
+import io.sluicemq.server.config.user.UserConfigKeys;
 import io.sluicemq.transport.KeyPasswords;
 import io.sluicemq.transport.TlsFileException;
 import io.sluicemq.transport.TlsFiles;
@@ -144,12 +145,16 @@ public record StandbyConfig(HostPort address, List<HostPort> sources, long bytes
         return ConfigProblem.of(location, key, key + " " + message);
     }
 
-    /** @throws ConfigException unless the settings name a source */
+    /** @throws ConfigException unless the settings name a source and suit a standby */
     public static StandbyConfig requireSources(@Nullable StandbyConfig config, ConfigValues root)
             throws ConfigException {
         if (config == null || config.sources.isEmpty()) {
             throw new ConfigException(List.of(problem(root.location(), "standby.sources",
                     "is missing: expected the addresses of the other site, such as [a.example:7680]")));
+        }
+        if (root.has(UserConfigKeys.USERS_FILE)) {
+            throw new ConfigException(List.of(problem(root.location(UserConfigKeys.USERS_FILE), "users-file",
+                    "is set: expected no such key on a standby, which keeps the source's users in its data directory")));
         }
         return config;
     }

@@ -31,7 +31,7 @@ import org.slf4j.LoggerFactory;
  * {@code former-site-N}, from which the messages that were not replicated can be exported.
  *
  * @param fork the position from which the two sites have different records
- * @param replicated whether the switch was planned, so that nothing is lost with the files
+ * @param replicated whether a single broker was switched as planned, so that nothing is lost with the files
  */
 public record FormerSite(String name, long sharedRun, long fork, boolean replicated) {
 
@@ -70,8 +70,9 @@ public record FormerSite(String name, long sharedRun, long fork, boolean replica
         while (Files.exists(data.resolve(PREFIX + number))) {
             number++;
         }
+        // A member's consensus log may lift a fence that its stored documents still show.
         return new FormerSite(PREFIX + number, shared, Math.min(source.endOf(shared), own.endOf(shared)),
-                own.isFenced() && own.fence() == promotion.sourceFence());
+                !member && own.isFenced() && own.fence() == promotion.sourceFence());
     }
 
     void begin(Path standby) throws IOException {

@@ -130,7 +130,9 @@ public final class Standby implements AutoCloseable {
 
     private void run() {
         try {
-            directory.verifyAll();
+            for (int i = 0; i < directory.files() && !stopping; i++) {
+                directory.verify(i);
+            }
             while (!stopping) {
                 CompletableFuture<Void> round = nextRound.getAndSet(new CompletableFuture<>());
                 Duration pause = round();
@@ -230,22 +232,25 @@ public final class Standby implements AutoCloseable {
      * Stops copying, verifies the copy and makes the directory a broker's. The standby must be closed afterwards.
      *
      * @param acceptLoss whether to promote a copy that is not final
-     * @throws IOException if the promotion is refused; if the standby has stopped, {@link #failure} completes too
+     * @throws IOException if the promotion is refused or fails; {@link #failure} completes too
      */
     public synchronized void promote(boolean acceptLoss) throws IOException {
-        requirePromotable(directory, acceptLoss);
-        stop();
         try {
-            requirePromotable(directory, acceptLoss);
+            stop();
+            requirePromotable(acceptLoss);
             directory.verifyAll();
             directory.promote();
         } catch (IOException e) {
             failure.complete(describe(e));
             throw e;
+        } catch (RuntimeException | Error e) {
+            failure.complete("internal error: " + e); // the standby no longer copies, so it must not keep running
+            throw e;
         }
     }
 
-    private static void requirePromotable(StandbyDirectory directory, boolean acceptLoss) throws IOException {
+    /** Throws what {@link #promote} would throw before it verifies the copy, and keeps the standby running. */
+    public void requirePromotable(boolean acceptLoss) throws IOException {
         if (!directory.requireCopy().isFinal() && !acceptLoss) {
             throw new StandbyRefusedException("the source is not fenced; add --yes to accept the loss");
         }

@@ -140,7 +140,8 @@ public final class StandbyCampaign implements Callable<Integer> {
             connection.abort(1_000);
             load.join();
         }
-        require(StandbyProcess.promote(target, planned ? Consent.LOSSLESS : Consent.ACCEPT_LOSS, false, quiet,
+        // A stopped standby cannot confirm the fence. The checks below show whether a planned switch has lost anything.
+        require(StandbyProcess.promote(target, Consent.ACCEPT_LOSS, false, quiet,
                 new PrintWriter(System.out)) == 0, "the promotion was refused");
         try (EmbeddedBroker broker = serve(target);
                 Connection connection = RealClients.rabbitMq(broker).newConnection()) {

@@ -1,0 +1,66 @@
+package io.sluicemq.dist;
+
+import static io.sluicemq.dist.InProcessCli.plain;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
+
+import io.sluicemq.server.ServeOptions;
+import io.sluicemq.server.SluiceMQ;
+import io.sluicemq.server.StandbyProcess;
+import java.net.ServerSocket;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.List;
+import java.util.Map;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+@Tag("full")
+class StandbyCommandsIT {
+    private static final Duration TIMEOUT = Duration.ofSeconds(60);
+
+    @TempDir
+    Path directory;
+
+    @Test
+    void shouldPromoteWithoutConsentOnlyWhileTheSourceIsFenced() throws Exception {
+        Path config = directory.resolve("site.yaml");
+        try (var free = new ServerSocket(0)) {
+            Files.writeString(config, """
+                    io-threads: 1
+                    listeners: {amqp: {port: 0}}
+                    http: {enabled: false}
+                    storage: {segment-size: 1MiB}
+                    standby: {port: %1$d, sources: ['127.0.0.1:%1$d']}
+                    """.formatted(free.getLocalPort()));
+        }
+        String a = directory.resolve("a").toString();
+        String b = directory.resolve("b").toString();
+        try (SluiceMQ _ = SluiceMQ.builder().config(config).data(Path.of(a)).start();
+                StandbyProcess standby = StandbyProcess.start(
+                        new ServeOptions(config, Path.of(b), null, null, null, List.of(), Map.of()))) {
+            await().atMost(TIMEOUT).until(() -> standby.standby().status().isPresent());
+            assertThat(plain("promote", "--data", a).err()).contains("is not a standby");
+            assertThat(plain("promote", "--data", b, "--dry-run").out()).contains("The recovery point is");
+            assertThat(plain("fence", "--data", a).err()).startsWith("Fenced");
+            assertThat(plain("fence", "--data", a, "--lift").err()).startsWith("Lifted");
+            await().atMost(TIMEOUT)
+                    .until(() -> plain("promote", "--data", b, "--dry-run").out().contains("not fenced"));
+            assertThat(plain("promote", "--data", b).code()).isEqualTo(1);
+            assertThat(plain("fence", "--data", a).code()).isZero();
+            await().atMost(TIMEOUT).until(() -> plain("promote", "--data", b).code() == 0);
+        }
+        assertThat(directory.resolve("b/log")).isDirectory();
+    }
+
+    @Test
+    void shouldRefuseUnusableArguments() {
+        String missing = directory.resolve("missing").toString();
+        assertThat(plain("standby", "--data", missing).err()).contains("standby.sources is missing");
+        assertThat(plain("promote", "--data", missing, "--yes").code()).isEqualTo(2);
+        assertThat(plain("export-unreplicated", missing, missing).code()).isEqualTo(2);
+        assertThat(directory).isEmptyDirectory();
+    }
+}
