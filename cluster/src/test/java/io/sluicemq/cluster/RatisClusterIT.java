@@ -477,6 +477,7 @@ class RatisClusterIT {
         d.cluster.reload(d.options());
         d.cluster.add("d");
 
+        makeLeader(a); // on an overloaded machine, slow TLS handshakes can cause an election
         long term = a.cluster.status().term();
         a.cluster.close();
         assertThat(List.of(b, c, d)).anyMatch(node -> node.cluster.status().term() > term);

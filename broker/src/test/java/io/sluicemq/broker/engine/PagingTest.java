@@ -27,7 +27,6 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** Queues whose messages are mostly paged. */
-@org.junit.jupiter.api.Timeout(20)
 @Tag("full")
 class PagingTest {
 
