@@ -57,7 +57,7 @@ class MessageRemovalRulesTest {
                 "CoreConsumers.acknowledge", "CoreTransaction.commit", "OpenWireConsumer.acknowledge",
                 "OpenWireTransactions.acknowledge", "StompSubscriptions.outcomeOf", "DeliveryTracker.onAck",
                 "ServerResumableSession.put", "XaParticipant.acknowledge", "XaParticipant.complete",
-                "RouteSender.onOutcome", "OutboundSequence.settleInDoubt", "GetOperation.settle",
+                "RouteSender.onAccepted", "OutboundSequence.settleInDoubt", "GetOperation.settle",
                 "StreamStore.settle");
     }
 
