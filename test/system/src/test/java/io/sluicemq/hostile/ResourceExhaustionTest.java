@@ -11,6 +11,7 @@ import io.sluicemq.protocol.amqp091.codec.RawFrame;
 import io.sluicemq.protocol.amqp091.codec.RawFrames;
 import java.io.IOException;
 import java.nio.ByteBuffer;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import org.junit.jupiter.api.AfterEach;
@@ -89,7 +90,8 @@ class ResourceExhaustionTest {
             for (int i = 0; i < 20; i++) {
                 peer.send(RawFrames.message(1, "", "c0", new byte[10], 100));
             }
-            await().untilAsserted(
+            // The 10,000 dead letters, each with up to 500 events, take seconds of CPU time.
+            await().atMost(Duration.ofMinutes(1)).untilAsserted(
                     () -> assertThat(broker.broker().counters().get(Counter.DROPPED_IN_CYCLES)).isEqualTo(20));
             assertReaches(() -> broker.broker().counters().get(Counter.DEAD_LETTERED), 20L * (queues - 1));
             peer.closeGracefully();
