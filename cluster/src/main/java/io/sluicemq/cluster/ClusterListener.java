@@ -14,9 +14,6 @@ public interface ClusterListener {
      */
     void onPromoted(Epoch epoch);
 
-    /** An operator moves the leadership away from this node. Blocks while the engine saves its state and stops. */
-    default void beforeHandover() {}
-
     /** The leader is now this node or another one; null if none is known. */
     void onLeaderChanged(@Nullable String leader);
 

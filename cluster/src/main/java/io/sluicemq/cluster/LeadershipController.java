@@ -178,17 +178,6 @@ final class LeadershipController {
         }
     }
 
-    /** Like {@link #transfer}, but lets the engine stop in order first. */
-    void handOver(RaftMember raft, String memberId, String reason) throws IOException {
-        transfers.incrementAndGet(); // no new epoch may begin in between
-        try {
-            listener.beforeHandover();
-            transfer(raft, memberId, reason);
-        } finally {
-            transfers.decrementAndGet();
-        }
-    }
-
     /** Ends the epoch first, because Ratis rejects entries during a transfer. After a failure a new epoch begins. */
     void transfer(RaftMember raft, @Nullable String memberId, String reason) throws IOException {
         LogEvent.CLUSTER_STEPPING_DOWN.log(LOG, "Giving up leadership: {}", reason);

@@ -159,13 +159,6 @@ final class ClusterNode implements ClusterListener {
     }
 
     @Override
-    public void beforeHandover() {
-        if (current instanceof EpochRunner leading) {
-            leading.handOver("the cluster leader is changing", STOP_TIMEOUT);
-        }
-    }
-
-    @Override
     public void onLeaderChanged(@Nullable String leader) {
         router().setLeader(leader);
         blocks.setLeaderless(leader == null);

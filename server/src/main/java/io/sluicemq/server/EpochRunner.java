@@ -60,12 +60,6 @@ final class EpochRunner {
         }
     }
 
-    /** Like {@link #finish}, but waits until the epoch has ended, or for the timeout. */
-    void handOver(String reason, Duration timeout) {
-        finish(reason);
-        epoch.ended().copy().completeOnTimeout(reason, timeout.toMillis(), TimeUnit.MILLISECONDS).join();
-    }
-
     /** Blocks until the engine has been discarded. */
     void run() {
         epoch.ended().thenAccept(this::finish);

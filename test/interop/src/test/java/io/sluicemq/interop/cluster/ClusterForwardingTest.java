@@ -84,7 +84,7 @@ class ClusterForwardingTest {
     }
 
     @Test
-    void shouldKeepTransientMessagesInATransfer() throws Exception {
+    void shouldKeepTransientMessagesWhenTheLeaderStops() throws Exception {
         String leader = cluster.admin("a").status().leader();
         Channel channel = cluster.connect(leader.equals("a") ? "b" : "a").createChannel();
         channel.queueDeclare("mixed", true, false, false, null);
@@ -93,8 +93,8 @@ class ClusterForwardingTest {
         channel.basicPublish("", "mixed", null, "last".getBytes(StandardCharsets.UTF_8));
         channel.waitForConfirmsOrDie(EmbeddedCluster.TIMEOUT.toMillis());
 
-        cluster.lead(leader.equals("c") ? "b" : "c");
-        cluster.lead(leader);
+        cluster.node(leader).stop();
+        cluster.start(leader);
 
         assertThat(EmbeddedCluster.drain(cluster.connect(leader).createChannel(), "mixed"))
                 .containsExactly("first", "persistent", "last");
