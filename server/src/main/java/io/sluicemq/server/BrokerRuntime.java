@@ -191,6 +191,7 @@ final class BrokerRuntime {
         saveActivity();
         site.detach();
         settings().documents().setEpoch(null);
+        activity = null; // it refers to the engine
         serving = null;
     }
 
