@@ -244,7 +244,7 @@ public final class StandbyProcess implements AutoCloseable {
         }
     }
 
-    /** What the operator allows {@link #promote(Path, Consent, boolean, PrintWriter, PrintWriter)} to do. */
+    /** The operator's consent to {@link #promote(Path, Consent, boolean, PrintWriter, PrintWriter)}. */
     public enum Consent {
         DRY_RUN,
         LOSSLESS,

@@ -40,7 +40,7 @@ final class RelayTrunk implements ProtocolEngine {
 
     private static final int HEADER_BYTES = 1 + 2 * Integer.BYTES;
 
-    /** What a stream may write in one turn. */
+    /** The most bytes that a stream may write in one turn. */
     private static final int MAX_DATA_BYTES = 16 << 10;
 
     /** After a partition, TCP may need a minute to resume a connection, while a new one works at once. */

@@ -40,7 +40,7 @@ final class IndexRebuilder implements JournalReplayVisitor, CommitRecord.Visitor
         void run(JournalReplayVisitor visitor) throws IOException;
     }
 
-    /** What is known of one queue. */
+    /** The rebuild state of one queue. */
     private static final class QueueSearch {
         final Map<Integer, RebuiltLevel> levels = new TreeMap<>();
         /** By current position. */

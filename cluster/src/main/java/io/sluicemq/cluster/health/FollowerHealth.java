@@ -4,12 +4,12 @@ import io.sluicemq.cluster.health.MemberTable.Progress;
 import io.sluicemq.cluster.health.MemberTable.Row;
 
 /**
- * What a follower concludes from its leader's table and from its contact with the leader's ports, during one run of its
+ * Derives a follower's health from its leader's table and its contact with the leader's ports, during one run of its
  * Ratis server. Not thread-safe.
  */
 public final class FollowerHealth {
     /**
-     * What has arrived from the leader since the previous observation.
+     * The input from the leader since the previous observation.
      *
      * @param heartbeats whether the leader still replicates to this node
      */

@@ -8,7 +8,7 @@ import java.util.List;
 import java.util.Optional;
 
 /**
- * What the leader observes about each member, including itself. It is part of the leader's report.
+ * The health of each member, including the leader, as the leader observes it. It is part of the leader's report.
  *
  * @param accepting whether the leader's forward port should respond
  * @param stalled whether the leader has been unable to confirm for {@link HealthLimits#outageMillis}

@@ -6,7 +6,7 @@ import java.util.Map;
 import java.util.Set;
 
 /**
- * What a running queue knows of its index without reading a block. The maps have the levels of an {@link IndexSection}.
+ * The summary of its index that a running queue keeps in memory. The maps have the levels of an {@link IndexSection}.
  *
  * @param rules holds no messages, but computes their levels and times as the queue does
  * @param positions those of the messages whose entries are in memory, including the unacknowledged ones
