@@ -46,6 +46,9 @@ public final class PagedAddressesCampaign implements Callable<Integer> {
             description = "Maximum heap growth after garbage collection (default: ${DEFAULT-VALUE}).")
     private int maxHeapGrowthMib;
 
+    @Option(names = "--ignore-rates", description = "Print the rates, but fail only for the order or the heap.")
+    private boolean ignoreRates;
+
     private final PrintStream out;
 
     public PagedAddressesCampaign(PrintStream out) {
@@ -95,8 +98,7 @@ public final class PagedAddressesCampaign implements Callable<Integer> {
             out.printf("  another address: %,.0f/s alone, %,.0f/s beside it, %.2f%n", otherAlone, otherBeside,
                     otherBeside / otherAlone);
             return heapAfter - heapBefore <= maxHeapGrowthMib * MIB
-                    && drain >= plainDrain / 2
-                    && otherBeside >= otherAlone * 0.9;
+                    && (ignoreRates || (drain >= plainDrain / 2 && otherBeside >= otherAlone * 0.9));
         }
     }
 
