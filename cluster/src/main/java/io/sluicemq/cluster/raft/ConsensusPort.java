@@ -12,8 +12,6 @@ import java.util.HashMap;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
-import java.util.logging.Level;
-import java.util.logging.Logger;
 import org.apache.ratis.grpc.server.GrpcServices;
 import org.apache.ratis.thirdparty.com.google.common.base.Throwables;
 import org.apache.ratis.thirdparty.io.grpc.Attributes;
@@ -35,11 +33,8 @@ import org.apache.ratis.util.ExitUtils;
 final class ConsensusPort extends ServerTransportFilter implements GrpcServices.Customizer, AutoCloseable {
     private static final int MAX_CALLS_PER_CONNECTION = 16;
 
-    /** gRPC logs through java.util.logging, which forgets the level of a logger that nothing refers to. */
-    private static final Logger GRPC_LOG = Logger.getLogger("org.apache.ratis.thirdparty.io.grpc");
-
     static {
-        GRPC_LOG.setLevel(Level.SEVERE);
+        GrpcLogHandler.install();
         // The shaded Netty would otherwise extract native libraries, and size its threads and memory by the cores.
         String prefix = "org.apache.ratis.thirdparty.io.netty.";
         Map.of("transport.noNative", "true", "eventLoopThreads", "1", "allocator.numDirectArenas", "1")
