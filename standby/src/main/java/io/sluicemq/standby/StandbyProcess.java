@@ -83,9 +83,14 @@ public final class StandbyProcess implements AutoCloseable {
         if (config.enabled()) {
             HttpOptions port =
                     HttpOptions.of(config.address().host(), config.address().port()).withTls(settings.httpTls());
+            port = port.withLimits(config.maxConnections(), port.maxRequests(), config.maxRequestSize())
+                    .withTimeouts(config.requestTimeout(), port.responseTimeout());
             var shares = new ManagementShares(new ResourceRegistry(), port.maxRequests(), port.maxRequestBytes());
             HttpServer.SecondPort metrics = config.metricsPort() instanceof Integer number
-                    ? new HttpServer.SecondPort(HttpServer.bind(port.host(), number), this::observe)
+                    ? new HttpServer.SecondPort(HttpServer.bind(port.host(), number), request -> {
+                        HttpApi.requireMetricsPath(request);
+                        return metrics();
+                    })
                     : null;
             http = HttpServer.open(port, shares, () -> this::observe, metrics);
         }
@@ -135,12 +140,16 @@ public final class StandbyProcess implements AutoCloseable {
             case "/health/live" -> ApiResponse.of(ApiJson.object().put("status", "live"));
             case "/health/ready" ->
                 ApiResponse.of(complete ? 200 : 503, ApiJson.object().put("status", complete ? "standby" : "copying"));
-            case "/metrics" -> ApiResponse.of("text/plain; version=0.0.4; charset=utf-8",
-                    ("# TYPE " + StandbyView.METRIC + " gauge\n" + StandbyView.METRIC + " "
-                            + standby.status().map(each -> String.valueOf(each.ageMillis() / 1e3)).orElse("+Inf")
-                            + "\n").getBytes(StandardCharsets.UTF_8));
+            case "/metrics" -> metrics();
             default -> ApiResponse.error(503, "standby", "this is a standby; see 'sluicemq promote --dry-run'");
         };
+    }
+
+    private ApiResponse metrics() {
+        return ApiResponse.of("text/plain; version=0.0.4; charset=utf-8",
+                ("# TYPE " + StandbyView.METRIC + " gauge\n" + StandbyView.METRIC + " "
+                        + standby.status().map(each -> String.valueOf(each.ageMillis() / 1e3)).orElse("+Inf")
+                        + "\n").getBytes(StandardCharsets.UTF_8));
     }
 
     private ApiResponse administer(HttpApi.Request request) {

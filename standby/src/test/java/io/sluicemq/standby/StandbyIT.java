@@ -10,6 +10,7 @@ import com.rabbitmq.client.Channel;
 import com.rabbitmq.client.Connection;
 import com.rabbitmq.client.ConnectionFactory;
 import com.rabbitmq.client.MessageProperties;
+import io.sluicemq.api.admin.StandbyView;
 import io.sluicemq.cluster.net.NodeConnection;
 import io.sluicemq.cluster.net.NodeNetwork;
 import io.sluicemq.cluster.net.NodeRequest;
@@ -23,6 +24,7 @@ import io.sluicemq.server.SluiceMQ;
 import io.sluicemq.server.StartupException;
 import io.sluicemq.standby.StandbyPromotion.Consent;
 import io.sluicemq.testkit.FreePorts;
+import io.sluicemq.testkit.MetricsPortAssertions;
 import io.sluicemq.testkit.TcpProxy;
 import io.sluicemq.testkit.TestCertificates;
 import java.io.IOException;
@@ -301,6 +303,19 @@ class StandbyIT {
             }
 
             assertThat(AdminSocketClient.request(data("b"), "GET", "/health/ready", null).status()).isEqualTo(200);
+        }
+    }
+
+    @Test
+    void shouldServeOnlyItsMetricOnThePortForMetrics() throws Exception {
+        configurePair("");
+        int port = FreePorts.next();
+        Path config = directory.resolve("b.yaml");
+        Files.writeString(config, Files.readString(config).replace("enabled: false",
+                "enabled: true, port: 0, max-connections: 8, request-timeout: 10m, metrics-port: " + port));
+        try (StandbyProcess _ = standby("b")) {
+            MetricsPortAssertions.assertServesOnlyMetrics(port, StandbyView.METRIC);
+            MetricsPortAssertions.assertLimitsConnections(port, 8);
         }
     }
 

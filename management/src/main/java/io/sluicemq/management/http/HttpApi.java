@@ -240,14 +240,19 @@ public final class HttpApi {
     /** Handles a request on the port for metrics, which has no other route and needs no login. */
     public ApiResponse respondWithMetrics(Request request) {
         return convertingExceptions(request, () -> {
-            if (!METRICS.contains(request.rawPath())) {
-                throw ApiException.notFound("this port serves only /metrics");
-            }
+            requireMetricsPath(request);
             HttpRoute route = router.find(request.method(), "/metrics").route();
             request.body().admit(null);
             return route.handler().handle(new ApiRequest(Map.of(), Map.of(), request.headers(), new byte[0], null,
                     request.peer().address(), virtualHosts, shares, timeout));
         });
+    }
+
+    /** @throws ApiException with the status 404 if the port for metrics does not serve the request's path */
+    public static void requireMetricsPath(Request request) {
+        if (!METRICS.contains(request.rawPath())) {
+            throw ApiException.notFound("this port serves only /metrics");
+        }
     }
 
     /** Handles a request of this process as if it had arrived on the admin socket, and returns the whole body. */

@@ -5,11 +5,15 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.sluicemq.api.users.UserView;
 import io.sluicemq.harness.ShardedBrokers;
+import io.sluicemq.testkit.FreePorts;
+import io.sluicemq.testkit.MetricsPortAssertions;
 import java.io.IOException;
 import java.net.http.HttpResponse;
 import java.nio.file.Path;
 import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.List;
+import java.util.Map;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterEach;
@@ -18,7 +22,7 @@ import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
 
-/** The users and settings behave alike on a single broker, a cluster, shards and a clustered shard. */
+/** The users, the settings and the port for metrics behave alike on a single broker, a cluster, shards and a clustered shard. */
 @Tag("full")
 class MetadataContractTest {
 
@@ -39,7 +43,7 @@ class MetadataContractTest {
     }
 
     private static final String YAML = """
-            http: {enabled: true, port: 0}
+            http: {enabled: true, port: 0, metrics-port: METRICS_PORT, max-connections: 16, request-timeout: 10m}
             users: [{name: guest, password: guest, role: administrator}]
             virtual-hosts: [/, %s]
             virtual-host-limits: [{name: /, max-queues: %d}]
@@ -52,6 +56,7 @@ class MetadataContractTest {
     private ShardedBrokers brokers;
     private Deployment deployment;
     private final List<String> running = new ArrayList<>();
+    private final Map<String, Integer> metricsPorts = new HashMap<>();
 
     @AfterEach
     void close() {
@@ -69,6 +74,9 @@ class MetadataContractTest {
             brokers.broker("a").cluster().orElseThrow().init();
         }
         awaitReady();
+        for (String name : running) {
+            MetricsPortAssertions.assertServesOnlyMetrics(metricsPorts.get(name), "sluicemq_start_time_seconds");
+        }
 
         // Any process takes an edit.
         String last = running.getLast();
@@ -101,6 +109,9 @@ class MetadataContractTest {
         startAll();
         awaitReady();
         assertEverywhere(List.of("/", "new", "shop"), 40, "guest");
+
+        // This is last, because it also closes the idle connections of the HTTP port.
+        MetricsPortAssertions.assertLimitsConnections(metricsPorts.get(running.getLast()), 16);
     }
 
     private boolean isCluster() {
@@ -134,7 +145,8 @@ class MetadataContractTest {
         String config = deployment.otherShards.isEmpty()
                 ? brokers.yaml
                 : brokers.config(ofFirst ? "a" : name).replace("'" + brokers.url("a") + "'", "'" + urls + "'");
-        return config + (ofFirst && isCluster() ? brokers.clusterSection(name, deployment.nodes) : "");
+        return config.replace("METRICS_PORT", metricsPorts.computeIfAbsent(name, _ -> FreePorts.next()).toString())
+                + (ofFirst && isCluster() ? brokers.clusterSection(name, deployment.nodes) : "");
     }
 
     private ShardOperator at(String name) {

@@ -1,0 +1,71 @@
+package io.sluicemq.testkit;
+
+import java.io.IOException;
+import java.net.InetAddress;
+import java.net.Socket;
+import java.net.URI;
+import java.net.http.HttpClient;
+import java.net.http.HttpRequest;
+import java.net.http.HttpResponse;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+
+/** What {@code http.metrics-port} must do in every kind of process. No request has a login. */
+public final class MetricsPortAssertions {
+
+    private static final Duration TIMEOUT = Duration.ofSeconds(60);
+    private static final List<String> OTHER_PATHS =
+            List.of("/", "/api/overview", "/api/standby", "/health/live", "/health/ready", "/metrics/other");
+
+    private MetricsPortAssertions() {}
+
+    /** Checks that the port serves this metric, also on RabbitMQ's path, and nothing but metrics. */
+    public static void assertServesOnlyMetrics(int port, String metric) throws IOException, InterruptedException {
+        try (HttpClient http = HttpClient.newHttpClient()) {
+            for (String path : List.of("/metrics", "/metrics/per-object")) {
+                HttpResponse<String> response = get(http, port, path);
+                if (response.statusCode() != 200 || !response.body().contains("# TYPE " + metric + " ")) {
+                    throw new AssertionError(path + " lacks " + metric + ": " + response + " " + response.body());
+                }
+            }
+            for (String path : OTHER_PATHS) {
+                HttpResponse<String> response = get(http, port, path);
+                if (response.statusCode() != 404) {
+                    throw new AssertionError("the port for metrics serves " + response + ": " + response.body());
+                }
+            }
+        }
+    }
+
+    /**
+     * Checks that idle sockets beyond {@code http.max-connections} replace the oldest, and do not keep a scrape out. The
+     * process needs an {@code http.request-timeout} of several minutes, because that timeout also closes idle sockets.
+     */
+    public static void assertLimitsConnections(int port, int maxConnections) throws IOException, InterruptedException {
+        List<Socket> idle = new ArrayList<>();
+        try (HttpClient http = HttpClient.newHttpClient()) {
+            while (idle.size() < 2 * maxConnections) {
+                idle.add(new Socket(InetAddress.getLoopbackAddress(), port));
+            }
+            idle.getFirst().setSoTimeout((int) TIMEOUT.toMillis());
+            if (idle.getFirst().getInputStream().read() != -1) {
+                throw new AssertionError("the oldest idle socket received data");
+            }
+            HttpResponse<String> response = get(http, port, "/metrics");
+            if (response.statusCode() != 200) {
+                throw new AssertionError("beside idle sockets, a scrape returns " + response);
+            }
+        } finally {
+            for (Socket socket : idle) {
+                socket.close();
+            }
+        }
+    }
+
+    private static HttpResponse<String> get(HttpClient http, int port, String path)
+            throws IOException, InterruptedException {
+        return http.send(HttpRequest.newBuilder(URI.create("http://127.0.0.1:" + port + path)).timeout(TIMEOUT).build(),
+                HttpResponse.BodyHandlers.ofString());
+    }
+}
