@@ -98,7 +98,7 @@ class StandbyIT {
         assertThat(Files.readAllLines(export.resolve("2-orders.jsonl")))
                 .filteredOn(line -> !line.startsWith("{\"body\"")).hasSize(3);
         assertThat(Files.readAllLines(export.resolve("1-amq.delayed.later.jsonl"))).singleElement().asString()
-                .contains("\"deliver_at\"", "\"ttl_ms\":null");
+                .contains("\"deliver_at\"", "\"ttl_ms\":null", "\"routing_key\":\"reminders\"");
 
         Path segment = data("b").resolve("standby/log/0000000000000000.log");
         byte[] bytes = Files.readAllBytes(segment);
@@ -457,7 +457,7 @@ class StandbyIT {
             Channel channel = connection.createChannel();
             channel.exchangeDeclare("later", "x-delayed-message", true, false, Map.of("x-delayed-type", "fanout"));
             channel.confirmSelect();
-            channel.basicPublish("later", "",
+            channel.basicPublish("later", "reminders",
                     MessageProperties.PERSISTENT_BASIC.builder().headers(Map.of("x-delay", 3_600_000)).build(),
                     new byte[1]);
             channel.waitForConfirmsOrDie(TIMEOUT.toMillis());
