@@ -9,9 +9,6 @@ theme:
   features: [navigation.tabs]
 extra: {homepage: index.html}
 extra_css: [assets/site.css]
-plugins:
-  - search:
-      separator: '[\s\-.,:/()]+'
 markdown_extensions:
   - sane_lists
   - toc:
