@@ -134,12 +134,11 @@ public final class CompactionHandler implements CompactionListener {
         };
         findInMemory.run();
         for (StoredIndex stored : queue.persistence().storedIndexes()) {
-            steps.add(next -> stored.findEntries(search.lowest(), search.highest(), search::covers, foundEntry,
-                    succeeded -> {
+            steps.add(next -> stored.findEntries(search.lowest(), search.highest(), search::covers, findInMemory,
+                    foundEntry, succeeded -> {
                         if (!succeeded) {
                             result.unreadable.add(queue.id());
                         }
-                        findInMemory.run(); // entries may have been loaded before the search began
                         next.run();
                     }));
         }

@@ -197,6 +197,25 @@ class IndexBlockTest {
 
     @ParameterizedTest
     @ValueSource(booleans = {false, true})
+    void shouldReadAndWriteEachBlockAFewTimesToCompactALongQueue(boolean scheduled) {
+        start(Map.of());
+        fill(12 * COUNT,
+                i -> i % 2 == 1
+                        ? JournaledTestBroker.persistent("other", "x".repeat(400))
+                        : scheduled ? scheduled(i / 2) : plain(i));
+        long segments = fileSizes(".log").count();
+        long reads = broker.counters().get(Counter.INDEX_BLOCK_READS);
+        long writes = broker.counters().get(Counter.INDEX_BLOCK_WRITES);
+
+        purgeAndCompact("other");
+
+        assertThat(fileSizes(".log").count()).isLessThan(segments / 2);
+        assertThat(broker.counters().get(Counter.INDEX_BLOCK_READS) - reads).isLessThan(10 * broker.indexBlocks());
+        assertThat(broker.counters().get(Counter.INDEX_BLOCK_WRITES) - writes).isLessThan(4 * broker.indexBlocks());
+    }
+
+    @ParameterizedTest
+    @ValueSource(booleans = {false, true})
     void shouldRebuildABlockWithoutAnIntactCopyOnlyIfItsOrderIsKnown(boolean withTransient) {
         start(Map.of());
         fill(COUNT, i -> withTransient ? TestBroker.message("", "q", i + " ".repeat(2000)) : plain(i));
@@ -363,6 +382,8 @@ class IndexBlockTest {
         for (long i = 0; i < 3 * segments; i++) {
             pass(1000); // compaction pauses after each batch
         }
+        broker.checkpoint(); // the next two checkpoints list the latest moves, which are not marks
+        broker.checkpoint();
         use(broker.stopAndReopen());
 
         assertThat(fileSizes(".log").count()).isLessThan(segments / 4);

@@ -8,6 +8,8 @@ import java.util.ArrayList;
 import java.util.Collections;
 import java.util.Comparator;
 import java.util.List;
+import java.util.NavigableMap;
+import java.util.TreeMap;
 import java.util.function.BiPredicate;
 import java.util.function.Consumer;
 import java.util.function.LongPredicate;
@@ -22,8 +24,8 @@ import org.jspecify.annotations.Nullable;
  * contents, and <em>storing</em> does the reverse. When the list grows, adjacent references are stored as a directory,
  * so that its length is logarithmic in the number of entries.
  *
- * <p>Loads run one at a time, in the order of their requests. Entries are stored in a task of their own, so that no
- * entry leaves memory while a caller uses the index.
+ * <p>Loads run one at a time, in the order of their requests, and so do searches. Entries are stored in a task of their
+ * own, so that no entry leaves memory while a caller uses the index.
  */
 @LoopOwned
 public abstract class StoredIndex {
@@ -56,6 +58,11 @@ public abstract class StoredIndex {
     private @Nullable IndexBlock earliest;
     /** The move that the entries in memory have seen and the stored ones have not; null if there is none. */
     private @Nullable Move move;
+    private @Nullable BlockSearch search;
+    /** Each task starts a search. */
+    private final ArrayDeque<Runnable> waitingSearches = new ArrayDeque<>(0);
+    /** The callbacks of the rewrites whose common search has not started, by position; null if there are none. */
+    private @Nullable NavigableMap<Long, Runnable> rewrites;
     private boolean loading;
     private boolean storeScheduled;
     /** Whether entries stay in memory because the journal has refused their block. */
@@ -246,6 +253,9 @@ public abstract class StoredIndex {
             for (IndexBlock each : contents.blocks()) {
                 insertBlock(index++, each);
             }
+            if (search != null) {
+                search.onOpened(block, contents.blocks());
+            }
             hasOpenedDirectory = true;
             store.release(block);
         } else if (move instanceof Move pending && isAffected(contents, pending)) {
@@ -300,7 +310,7 @@ public abstract class StoredIndex {
 
     private void storeDirectories() {
         int fanOut = fanOut();
-        while (blocks.size() > maxBlocks()) {
+        while (hasTooManyBlocks()) {
             int start = findSmallestRange(fanOut);
             if (start < 0) {
                 return;
@@ -317,6 +327,12 @@ public abstract class StoredIndex {
         }
     }
 
+    /** Pinned blocks do not count, because the others would have to form ever deeper directories in their place. */
+    private boolean hasTooManyBlocks() {
+        int excess = blocks.size() - maxBlocks();
+        return excess > 0 && (search == null || excess > blocks.stream().filter(search::isPinned).count());
+    }
+
     /** Returns the start of the adjacent blocks with the fewest entries, which keeps the tree shallow; -1 if none. */
     private int findSmallestRange(int length) {
         int best = -1;
@@ -324,7 +340,11 @@ public abstract class StoredIndex {
         long entries = 0;
         int adjacent = 0;
         for (int i = 0; i < blocks.size(); i++) {
-            adjacent = i > 0 && areAdjacent(blocks.get(i - 1), blocks.get(i)) ? adjacent + 1 : 1;
+            if (search != null && search.isPinned(blocks.get(i))) {
+                adjacent = 0;
+            } else {
+                adjacent = i > 0 && areAdjacent(blocks.get(i - 1), blocks.get(i)) ? adjacent + 1 : 1;
+            }
             entries += blocks.get(i).totals().entries() - (i < length ? 0 : blocks.get(i - length).totals().entries());
             if (adjacent >= length && entries < fewest) {
                 fewest = entries;
@@ -334,21 +354,66 @@ public abstract class StoredIndex {
         return best;
     }
 
+    // ---- searching
+
+    private void enqueueSearch(Runnable start) {
+        waitingSearches.add(start);
+        startNextSearch();
+    }
+
+    private void startNextSearch() {
+        if (search == null && waitingSearches.poll() instanceof Runnable start) {
+            start.run();
+        }
+    }
+
+    private void startSearch(Predicate<IndexBlock> selected, BiPredicate<IndexBlock, BlockContents> mustLoad,
+            Consumer<IndexBlock> onReleased, ResultListener listener) {
+        search = new BlockSearch(this, selected, mustLoad, onReleased, succeeded -> {
+            search = null;
+            if (hasTooManyBlocks()) {
+                scheduleStore();
+            }
+            if (!waitingSearches.isEmpty()) {
+                store.loop().execute(this::startNextSearch);
+            }
+            listener.onResult(succeeded);
+        });
+        search.start();
+    }
+
     /**
      * Loads and releases the block at a position, if the index has it. A failed read is repeated, and {@code onDone} may
-     * run at once.
+     * run at once. Rewrites that have to wait share one search, because each may have to read every directory.
      */
     public final void rewrite(long position, Runnable onDone) {
-        Predicate<IndexBlock> isTarget = block -> block.position() == position;
+        if (rewrites != null) {
+            rewrites.merge(position, onDone, (first, second) -> () -> {
+                first.run();
+                second.run();
+            });
+            return;
+        }
+        NavigableMap<Long, Runnable> batch = new TreeMap<>();
+        batch.put(position, onDone);
+        rewrites = batch;
+        enqueueSearch(() -> startRewrites(batch));
+    }
+
+    private void startRewrites(NavigableMap<Long, Runnable> batch) {
+        rewrites = null;
+        Predicate<IndexBlock> isTarget = block -> batch.containsKey(block.position());
+        Predicate<IndexBlock> mayHoldTarget = block -> block.isDirectory()
+                && batch.ceilingKey(block.minPosition()) instanceof Long target && target <= block.maxPosition();
         releaseLoaded(isTarget);
-        new Search(block -> isTarget.test(block) || (block.isDirectory() && block.overlaps(position, position)),
-                (block, _) -> isTarget.test(block), succeeded -> {
+        startSearch(isTarget.or(mayHoldTarget), (block, _) -> isTarget.test(block),
+                block -> requireNonNull(batch.remove(block.position())).run(), succeeded -> {
                     if (succeeded) {
-                        onDone.run();
+                        batch.values().forEach(Runnable::run);
                     } else {
-                        store.loop().schedule(IndexBlockStore.RETRY_NANOS, () -> rewrite(position, onDone));
+                        store.loop().schedule(IndexBlockStore.RETRY_NANOS, () -> batch.forEach(this::rewrite));
                     }
-                }).next();
+                });
     }
 
     // ---- compaction
@@ -356,15 +421,20 @@ public abstract class StoredIndex {
     /**
      * Reports the stored messages among the candidates, whose positions are in {@code [lowest, highest]}. Blocks among the
      * candidates are not copied, but loaded and released. The listener may run at once.
+     *
+     * @param findInMemory runs when the search starts, because the search omits the entries that are in memory then
      */
-    public final void findEntries(
-            long lowest, long highest, LongPredicate candidate, Consumer<IndexEntry> found, ResultListener listener) {
+    public final void findEntries(long lowest, long highest, LongPredicate candidate, Runnable findInMemory,
+            Consumer<IndexEntry> found, ResultListener listener) {
         Predicate<IndexBlock> isCandidate = block -> candidate.test(block.position());
-        releaseLoaded(isCandidate);
-        new Search(block -> block.overlaps(lowest, highest) || isCandidate.test(block), (block, contents) -> {
-            contents.entries().stream().filter(each -> candidate.test(each.position())).forEach(found);
-            return isCandidate.test(block);
-        }, listener).next();
+        enqueueSearch(() -> {
+            findInMemory.run();
+            releaseLoaded(isCandidate);
+            startSearch(block -> block.overlaps(lowest, highest) || isCandidate.test(block), (block, contents) -> {
+                contents.entries().stream().filter(each -> candidate.test(each.position())).forEach(found);
+                return isCandidate.test(block);
+            }, _ -> {}, listener);
+        });
     }
 
     /** Applies a move to every entry that is loaded from now on. Call when the entries in memory are moved. */
@@ -376,15 +446,15 @@ public abstract class StoredIndex {
     /** Loads the leaves that the move affects. Recovery will apply the move, so a failed read is repeated. */
     public final void completeMove(Runnable onDone) {
         Move pending = requireNonNull(move);
-        new Search(block -> block.overlaps(pending.lowest, pending.highest),
-                (_, contents) -> isAffected(contents, pending), succeeded -> {
+        enqueueSearch(() -> startSearch(block -> block.overlaps(pending.lowest, pending.highest),
+                (_, contents) -> isAffected(contents, pending), _ -> {}, succeeded -> {
                     if (succeeded) {
                         move = null;
                         onDone.run();
                     } else {
                         store.loop().schedule(IndexBlockStore.RETRY_NANOS, () -> completeMove(onDone));
                     }
-                }).next();
+                }));
     }
 
     /** Returns whether the blocks may still have positions from which compaction has moved their messages. */
@@ -403,50 +473,5 @@ public abstract class StoredIndex {
         }
         move.listener.onMoved(entry.position(), to, entry.portion());
         return entry.movedTo(to);
-    }
-
-    /** Reads the selected blocks that the index has now, one at a time, and loads and releases some of them. */
-    private final class Search {
-        private final ArrayDeque<IndexBlock> unread = new ArrayDeque<>(0);
-        private final Predicate<IndexBlock> selected;
-        private final BiPredicate<IndexBlock, BlockContents> mustLoad;
-        private final ResultListener listener;
-
-        Search(Predicate<IndexBlock> selected, BiPredicate<IndexBlock, BlockContents> mustLoad,
-                ResultListener listener) {
-            this.selected = selected;
-            this.mustLoad = mustLoad;
-            this.listener = listener;
-            blocks.stream().filter(selected).forEach(unread::add);
-        }
-
-        void next() {
-            if (unread.poll() instanceof IndexBlock block) {
-                store.read(block, contents -> onRead(block, contents), _ -> listener.onResult(false));
-            } else {
-                listener.onResult(true);
-            }
-        }
-
-        private void onRead(IndexBlock block, BlockContents contents) {
-            contents.blocks().reversed().stream().filter(selected).forEach(unread::addFirst);
-            if (!mustLoad.test(block, contents)) {
-                next();
-                return;
-            }
-            load(() -> find(each -> each.equals(block) || mayContain(each, block)), succeeded -> {
-                releaseLoaded(block::equals);
-                if (succeeded) {
-                    next();
-                } else {
-                    listener.onResult(false);
-                }
-            });
-        }
-
-        private boolean mayContain(IndexBlock outer, IndexBlock inner) {
-            return outer.isDirectory() && outer.overlaps(inner.position(), inner.position())
-                    && compareFirst(outer, inner) <= 0 && compareLast(outer, inner) >= 0;
-        }
     }
 }
