@@ -3,6 +3,7 @@ package io.sluicemq.protocol.amqp10.codec;
 import io.netty.buffer.ByteBuf;
 import io.sluicemq.protocol.amqp10.message.EncodedValueValidator;
 import io.sluicemq.protocol.amqp10.message.MalformedMessageException;
+import io.sluicemq.protocol.amqp10.message.SymbolKeys;
 import io.sluicemq.protocol.amqp10.message.TimestampFilters;
 import org.apache.qpid.protonj2.buffer.ProtonBuffer;
 import org.apache.qpid.protonj2.buffer.ProtonBufferAllocator;
@@ -17,6 +18,7 @@ import org.apache.qpid.protonj2.types.security.SaslPerformative;
 import org.apache.qpid.protonj2.types.transport.AmqpError;
 import org.apache.qpid.protonj2.types.transport.Attach;
 import org.apache.qpid.protonj2.types.transport.Performative;
+import org.jspecify.annotations.Nullable;
 
 /** Encodes and decodes performatives with the protonj2 codec. Not thread-safe. */
 public final class PerformativeCodec {
@@ -73,8 +75,11 @@ public final class PerformativeCodec {
             elements = validator.checkPerformative(bytes, body.getReadOffset(), body.getWriteOffset());
             int start = body.getReadOffset();
             value = from.readObject(body, state);
+            SymbolKeys.enforce(value);
             if (value instanceof Attach attach) {
                 TimestampFilters.restore(attach, bytes, start);
+                requireEncodable(attach.getSource());
+                requireEncodable(attach.getTarget());
             }
         } catch (MalformedMessageException | RuntimeException e) {
             // The codec casts fields without checking types, so malformed input can cause any runtime exception.
@@ -86,6 +91,15 @@ public final class PerformativeCodec {
             throw Amqp10Exception.connection(AmqpError.DECODE_ERROR, "frame body is not a performative");
         }
         return expected.cast(value);
+    }
+
+    /** The response to an attach repeats a terminus, and the codec cannot write everything that it reads. */
+    private void requireEncodable(@Nullable Object terminus) {
+        try (ProtonBuffer buffer = ProtonBufferAllocator.defaultAllocator().allocate()) {
+            encoder.writeObject(buffer, encoderState, terminus);
+        } finally {
+            encoderState.reset();
+        }
     }
 
     /**
