@@ -13,6 +13,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
+import java.util.List;
 import java.util.Map;
 import java.util.concurrent.FutureTask;
 import java.util.concurrent.TimeUnit;
@@ -73,6 +74,34 @@ class TopicCommandsIT {
         assertThat(shell.runOk("policy", "explain", "orders", "-o", "json").json().path("policy").asString())
                 .isEqualTo("all");
         assertThat(shell.run("policy", "delete", "short").code()).isOne();
+    }
+
+    @Test
+    void shouldWarnIfAnotherPolicyAppliesInstead() {
+        run("declare queue orders");
+        run("declare queue orders.old");
+        run("declare exchange orders.in");
+        run("policy set all .* message-ttl=60000");
+        run("policy set cap .* max-length=5 --operator");
+
+        assertThat(setPolicy("short ^ord max-length=9")).isEqualTo("policy short created\n"
+                + "warning: policy all applies instead to queue orders and 2 more;"
+                + " policies are not merged, so combine their keys or raise --priority\n");
+        assertThat(setPolicy("short ^ord(?!ers$) max-length=9 --apply-to classic_queues"))
+                .contains("instead to queue orders.old;");
+        assertThat(setPolicy("short ^ord alternate-exchange=x --apply-to exchanges"))
+                .contains("instead to exchange orders.in;");
+        assertThat(setPolicy("a ^orders$ max-length=9 --priority -1")).contains("policy all applies instead");
+        assertThat(setPolicy("low ^orders$ max-length=1 --operator")).contains("operator policy cap applies instead");
+        for (String unaffected : List.of("^mail max-length=9", "^ord max-length=9 --apply-to quorum_queues",
+                "^ord max-length=9 --priority 1")) {
+            assertThat(setPolicy("short " + unaffected)).isEqualTo("policy short replaced\n");
+        }
+        assertThat(setPolicy("z (?P<first>^ord) max-length=9")).contains("z created", "warning: cannot check");
+    }
+
+    private String setPolicy(String arguments) {
+        return shell.runOk(("policy set " + arguments).split(" ")).err();
     }
 
     @Test

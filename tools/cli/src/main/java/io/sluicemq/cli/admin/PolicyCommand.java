@@ -6,17 +6,24 @@ import io.sluicemq.adminapi.resource.QueueInfo;
 import io.sluicemq.adminapi.resource.SettingInfo;
 import io.sluicemq.cli.CommandGroup;
 import io.sluicemq.cli.http.HttpApiClient;
+import io.sluicemq.cli.http.RequestFailedException;
 import io.sluicemq.cli.text.JsonYamlCodec;
 import io.sluicemq.cli.text.TerminalEscaper;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.Set;
+import java.util.TreeMap;
+import java.util.regex.Pattern;
+import java.util.regex.PatternSyntaxException;
+import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
+import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.node.ObjectNode;
 
 /** {@code sluicemq policy}: manages the policies of a virtual host, as {@code rabbitmqctl set_policy} does. */
@@ -81,6 +88,8 @@ public final class PolicyCommand extends CommandGroup {
             description = "Create a policy, or replace all of it.",
             footer = {
                 "",
+                "Warns if another policy applies instead to an existing queue or exchange.",
+                "",
                 "  sluicemq policy set short '^orders' max-length=1000 overflow=reject-publish",
                 "  sluicemq policy set ttl '.*' '{\"message-ttl\": 60000}' --apply-to queues"})
     static final class SetPolicy extends OfKind {
@@ -106,8 +115,56 @@ public final class PolicyCommand extends CommandGroup {
         public Integer call() {
             PolicyRequest request = new PolicyRequest(
                     pattern, applyTo == null && super.operator ? "queues" : applyTo, priority, definition());
-            return broker.report(
-                    api -> kind() + " " + name + (api.create(path(api, name), request) ? " created" : " replaced"));
+            return broker.run(api -> {
+                boolean created = api.create(path(api, name), request);
+                err().println(TerminalEscaper.escape(kind() + " " + name + (created ? " created" : " replaced")));
+                try {
+                    overrides(api, Objects.requireNonNullElse(request.applyTo(), "all")).forEach(this::warn);
+                } catch (RequestFailedException | PatternSyntaxException e) {
+                    warn("cannot check whether another " + kind() + " overrides it: "
+                            + (e instanceof PatternSyntaxException invalid ? invalid.getDescription() : e.getMessage()));
+                }
+                return 0;
+            });
+        }
+
+        private void warn(String text) {
+            err().println(TerminalEscaper.escape("warning: " + text));
+        }
+
+        /** Describes each policy that applies instead of this one to an existing queue or exchange. */
+        private List<String> overrides(HttpApiClient api, String targets) {
+            Set<String> preceding = api.getList(path(api), PolicyInfo.class).stream().filter(this::precedes)
+                    .map(PolicyInfo::name).collect(Collectors.toSet());
+            if (preceding.isEmpty()) {
+                return List.of();
+            }
+            Pattern names = Pattern.compile(pattern);
+            String field = super.operator ? "operator_policy" : "policy";
+            Map<String, List<String>> byPolicy = new TreeMap<>();
+            for (String resource : List.of("queue", "exchange")) {
+                for (JsonNode each : api.list(api.pathInHost(resource + "s"),
+                        Map.of("columns", "name,type," + field, "sort", "name"), Long.MAX_VALUE).items()) {
+                    String type = resource.equals("queue") ? each.path("type").asString() : resource;
+                    String applied = each.path(field).asString("");
+                    if (preceding.contains(applied)
+                            && List.of("all", resource + "s", type + "s", type + "_queues").contains(targets)
+                            && names.matcher(each.path("name").asString()).find()) {
+                        byPolicy.computeIfAbsent(applied, _ -> new ArrayList<>())
+                                .add(resource + " " + each.path("name").asString());
+                    }
+                }
+            }
+            return byPolicy.entrySet().stream()
+                    .map(each -> kind() + " " + each.getKey() + " applies instead to " + each.getValue().getFirst()
+                            + (each.getValue().size() > 1 ? " and " + (each.getValue().size() - 1) + " more" : "")
+                            + "; policies are not merged, so combine their keys or raise --priority")
+                    .toList();
+        }
+
+        private boolean precedes(PolicyInfo other) {
+            int theirs = Objects.requireNonNullElse(other.priority(), 0);
+            return theirs > priority || (theirs == priority && other.name().compareTo(name) < 0);
         }
 
         private ObjectNode definition() {
