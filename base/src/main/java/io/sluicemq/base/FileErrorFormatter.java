@@ -2,6 +2,7 @@ package io.sluicemq.base;
 
 import java.io.IOException;
 import java.nio.file.AccessDeniedException;
+import java.nio.file.FileAlreadyExistsException;
 import java.nio.file.FileSystemException;
 import java.nio.file.FileSystemLoopException;
 import java.nio.file.NoSuchFileException;
@@ -17,6 +18,7 @@ public final class FileErrorFormatter {
         return switch (failure) {
             case NoSuchFileException missing -> "no such file: " + missing.getFile();
             case AccessDeniedException denied -> "permission denied: " + denied.getFile();
+            case FileAlreadyExistsException existing -> "already exists: " + existing.getFile();
             case NotDirectoryException file -> "not a directory: " + file.getFile();
             case FileSystemLoopException loop -> "symbolic link loop: " + loop.getFile();
             case FileSystemException other -> other.getFile() + ": "

@@ -47,8 +47,9 @@ import picocli.CommandLine.Parameters;
         footer = {
             "",
             "It has versions, settings, diagnoses, metrics, recent events and a thread dump.",
-            "Names of queues, users and hosts are included. Run it on the broker's host if the",
-            "broker is hung or down. Exits with 1 if the archive lacks a part; manifest.txt says why.",
+            "It includes names, routing keys, bindings, selectors and the ID of a busy group.",
+            "Run it on the broker's host if the broker is hung or down.",
+            "Exits with 1 if the archive lacks a part; manifest.txt says why.",
             "",
             "  sluicemq support-bundle",
             "  sluicemq support-bundle incident.zip --timeout 30"})
@@ -183,9 +184,8 @@ final class SupportBundleCommand extends CliCommand {
         StringWriter text = new StringWriter();
         PrintWriter out = new PrintWriter(text, true);
         Map<String, String> environment = named || service == null ? System.getenv() : service.environment(out);
-        ConfigInspector.showEffective(new ServeOptions(config, null, null, null, null, List.of(), environment), out,
-                out);
-        bundle.put("configuration.yaml", text.toString());
+        bundle.put("configuration.yaml", text + ConfigInspector
+                .describeWithoutSecrets(new ServeOptions(config, null, null, null, null, List.of(), environment)));
     }
 
     /** Lists names and sizes, and reads no file. */

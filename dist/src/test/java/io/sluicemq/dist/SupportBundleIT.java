@@ -4,6 +4,7 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
+import ch.qos.logback.classic.Level;
 import io.sluicemq.base.option.ConfigEntry;
 import io.sluicemq.base.option.ConfigSection;
 import io.sluicemq.base.option.ConfigSectionList;
@@ -13,6 +14,7 @@ import io.sluicemq.cli.text.JsonYamlCodec;
 import io.sluicemq.metadata.config.ServerConfigKeys;
 import io.sluicemq.server.SluiceMQ;
 import io.sluicemq.testkit.FreePorts;
+import io.sluicemq.testkit.LogCapture;
 import io.sluicemq.testkit.TestCertificates;
 import java.io.IOException;
 import java.net.StandardProtocolFamily;
@@ -143,7 +145,8 @@ class SupportBundleIT {
         Path config = Files.writeString(dir.resolve("broker.yaml"), CONFIG.replaceFirst(omitted, "").formatted(port,
                 certificates.keyStore("server"), certificates.trustStore(), TestCertificates.PASSWORD, HASH));
         Path data = dir.resolve("data");
-        try (SluiceMQ broker = SluiceMQ.builder().config(config).httpPort(0).data(data).start()) {
+        try (LogCapture log = new LogCapture();
+                SluiceMQ broker = SluiceMQ.builder().config(config).httpPort(0).data(data).start()) {
             // A shard serves its virtual hosts only once it has applied its first catalog.
             await().atMost(Duration.ofMinutes(1))
                     .until(() -> broker.shardAdmin().map(shard -> shard.view().refusal("/") == null).orElse(true));
@@ -173,6 +176,10 @@ class SupportBundleIT {
             assertThat(parts.get("threads.txt")).contains("\"sluicemq-loop-");
             parts.keySet().stream().filter(name -> name.endsWith(".json"))
                     .forEach(name -> JsonYamlCodec.read(parts.get(name)));
+            // A bug report usually has the log too.
+            await().atMost(Duration.ofMinutes(1)).untilAsserted(() -> assertThat(log.messages(Level.WARN))
+                    .anyMatch(line -> line.contains("https://127.0.0.1:1/keys")));
+            assertThat(log.messages(Level.INFO)).noneMatch(line -> line.contains(SECRET));
         }
 
         Map<String, String> parts = bundle(1, "--data", data.toString(), "--config", config.toString());
@@ -180,6 +187,30 @@ class SupportBundleIT {
         assertThat(parts).containsOnlyKeys("manifest.txt", "configuration.yaml", "data-directory.txt");
         assertThat(parts.get("manifest.txt")).contains("MISSING: why.json: no broker is running");
         assertThat(parts.get("data-directory.txt")).contains("sluicemq.lock");
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {
+        "users: [{name: ann, password: with,PLANTED}]",
+        "users: [{name: ann, password: !PLANTED!x }]",
+        "bridges: [{name: b, queues: [q], urls: ['tcp://host:61616;password=PLANTED']}]"})
+    void shouldQuoteNothingOfAnInvalidConfiguration(String yaml) throws IOException {
+        Path config = Files.writeString(dir.resolve("broker.yaml"), yaml);
+
+        Map<String, String> parts = bundle(1, "--data", dir.toString(), "--config", config.toString());
+
+        assertThat(parts.get("configuration.yaml")).contains("broker.yaml:1:");
+    }
+
+    @Test
+    void shouldKeepAnExistingFile() throws IOException {
+        Path file = Files.writeString(dir.resolve("bundle.zip"), "earlier");
+
+        InProcessCli.Result result = InProcessCli.plain("support-bundle", file.toString(), "--data", dir.toString());
+
+        assertThat(result.code()).isOne();
+        assertThat(result.err()).contains("already exists: " + file);
+        assertThat(file).hasContent("earlier");
     }
 
     @Test

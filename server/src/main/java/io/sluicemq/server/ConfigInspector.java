@@ -45,6 +45,26 @@ public final class ConfigInspector {
         });
     }
 
+    /**
+     * Returns the effective configuration for a third party to read. If it is invalid, returns the location and the
+     * expectation of each problem, but not its message: after a typo, any quoted key or value can be part of a password.
+     */
+    public static String describeWithoutSecrets(ServeOptions options) {
+        try {
+            return EffectiveConfigWriter.of(StandaloneServer.source(options).read().settings(),
+                    StandaloneServer.OPTIONS);
+        } catch (ConfigException e) {
+            StringBuilder text = new StringBuilder(
+                    "The configuration is invalid. 'sluicemq config check' prints the details, which can quote secrets.\n");
+            for (ConfigProblem each : e.problems()) {
+                text.append(each.location()).append(": ").append(each.suggestion() != null
+                        ? "did you mean '" + each.suggestion() + "'?"
+                        : each.expected() != null ? "expected " + each.expected() : "invalid").append('\n');
+            }
+            return text.toString();
+        }
+    }
+
     /** Describes a key. Returns 2 if the key is unknown. */
     public static int explain(String key, PrintWriter out, PrintWriter err) {
         try {

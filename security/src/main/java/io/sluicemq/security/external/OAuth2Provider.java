@@ -217,17 +217,18 @@ final class OAuth2Provider extends IdentityProvider {
 
     /** The timeout covers the whole response, which a request's own timeout does not. */
     private String get(HttpClient http, String url) throws IOException, InterruptedException {
+        String shown = url.replaceFirst("\\?.*", "?***"); // the query can have a key, and errors are logged
         try {
             HttpResponse<String> response = http
                     .sendAsync(HttpRequest.newBuilder(URI.create(url)).build(),
                             BodyHandlers.limiting(BodyHandlers.ofString(), MAX_DOCUMENT_BYTES))
                     .get(settings.timeout().toMillis(), TimeUnit.MILLISECONDS);
             if (response.statusCode() != 200) {
-                throw new IOException(url + " returned HTTP " + response.statusCode());
+                throw new IOException(shown + " returned HTTP " + response.statusCode());
             }
             return response.body();
         } catch (ExecutionException | TimeoutException e) {
-            throw new IOException("cannot read " + url + ": " + Objects.requireNonNullElse(e.getCause(), e), e);
+            throw new IOException("cannot read " + shown + ": " + Objects.requireNonNullElse(e.getCause(), e), e);
         }
     }
 
