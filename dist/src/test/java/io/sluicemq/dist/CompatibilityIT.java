@@ -71,7 +71,11 @@ class CompatibilityIT {
 
     @Test
     void shouldKeepTheMetrics() throws IOException {
-        check("metrics", InterfaceBaseline.ofMetrics(Files.readString(ROOT.resolve("docs/reference/metrics.md"))));
+        String reference = Files.readString(ROOT.resolve("docs/reference/metrics.md"));
+        InterfaceBaseline current = InterfaceBaseline.ofMetrics(reference);
+        assertThat(current.text().lines()).as("one subject for each row of the reference")
+                .hasSameSizeAs(reference.lines().filter(line -> line.startsWith("| `sluicemq_")).toList());
+        check("metrics", current);
     }
 
     @Test

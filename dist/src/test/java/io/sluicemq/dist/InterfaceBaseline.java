@@ -227,7 +227,7 @@ final class InterfaceBaseline {
     /** @param reference the page whose table {@code MetricsDocsTest} generates */
     static InterfaceBaseline ofMetrics(String reference) {
         InterfaceBaseline baseline = new InterfaceBaseline();
-        Pattern.compile("(?m)^\\| `(\\w+)` \\| (counter|gauge|histogram|summary) \\|([^|]*)\\|").matcher(reference)
+        Pattern.compile("(?m)^\\| `(\\w+)` \\| (\\w+) \\|([^|]*)\\|").matcher(reference)
                 .results().forEach(row -> {
                     baseline.add(row.group(1), "is a " + row.group(2));
                     Pattern.compile("`(\\w+)`").matcher(row.group(3)).results()
