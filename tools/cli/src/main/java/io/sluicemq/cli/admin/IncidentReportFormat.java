@@ -39,7 +39,7 @@ final class IncidentReportFormat {
         return all.stream().map(lines -> lines.stream().map(TerminalEscaper::escape).toList()).toList();
     }
 
-    private static List<String> backlog(BacklogInfo queue) {
+    static List<String> backlog(BacklogInfo queue) {
         List<String> lines = new ArrayList<>();
         lines.add(Objects.requireNonNullElse(queue.subscription(), "queue " + queue.queue()) + " in virtual host "
                 + queue.virtualHost() + state(queue)
@@ -67,7 +67,9 @@ final class IncidentReportFormat {
             case "discarded" -> " loses messages: ";
             case "circling" -> " repeats deliveries: ";
             case "dead_lettered" -> " has dead letters: ";
-            default -> queue.growing() ? " is growing: " : " holds messages: ";
+            default -> queue.growing()
+                    ? " is growing: "
+                    : queue.messagesReady() + queue.messagesUnacknowledged() > 0 ? " holds messages: " : ": ";
         };
     }
 

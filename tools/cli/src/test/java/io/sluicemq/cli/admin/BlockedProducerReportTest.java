@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.sluicemq.adminapi.RecordJson;
 import io.sluicemq.adminapi.flow.AddressInfo;
+import io.sluicemq.adminapi.flow.BacklogInfo;
 import io.sluicemq.adminapi.flow.EpisodeHistory;
 import io.sluicemq.adminapi.flow.WhyReport;
 import io.sluicemq.api.admin.AddressView;
@@ -16,6 +17,8 @@ import io.sluicemq.api.admin.LimitsView;
 import java.time.ZoneId;
 import java.util.List;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.json.JsonMapper;
 
@@ -33,6 +36,17 @@ class BlockedProducerReportTest {
                 queues, 0);
         JsonNode json = RecordJson.write(WhyReport.of(List.of(AddressInfo.of(address)), 0, null));
         return BlockedProducerReport.lines(RecordJson.read(json, WhyReport.class), subject);
+    }
+
+    @ParameterizedTest
+    @CsvSource({"0, ''", "3, ' holds messages'"})
+    void shouldSayThatAQueueHoldsMessagesOnlyIfItDoes(long ready, String state) {
+        BacklogInfo queue = new BacklogInfo("/", "pulled", null, ready, 0, false, true, 0, 0, 0, null, "link",
+                "waiting for a link", "federation f blocked", "", List.of(), "accumulating", List.of(), List.of(),
+                List.of(), null);
+
+        assertThat(IncidentReportFormat.backlog(queue).getFirst())
+                .isEqualTo("queue pulled in virtual host /" + state + ": " + ready + " ready, 0 unacknowledged");
     }
 
     @Test
