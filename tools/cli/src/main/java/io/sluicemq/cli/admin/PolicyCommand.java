@@ -122,7 +122,9 @@ public final class PolicyCommand extends CommandGroup {
                     overrides(api, Objects.requireNonNullElse(request.applyTo(), "all")).forEach(this::warn);
                 } catch (RequestFailedException | PatternSyntaxException e) {
                     warn("cannot check whether another " + kind() + " overrides it: "
-                            + (e instanceof PatternSyntaxException invalid ? invalid.getDescription() : e.getMessage()));
+                            + (e instanceof PatternSyntaxException invalid
+                                    ? invalid.getDescription()
+                                    : e.getMessage()));
                 }
                 return 0;
             });
