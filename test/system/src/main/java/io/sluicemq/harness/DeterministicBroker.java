@@ -7,10 +7,15 @@ import io.sluicemq.api.auth.SaslExchange;
 import io.sluicemq.api.auth.SaslStep;
 import io.sluicemq.api.auth.UserAccess;
 import io.sluicemq.api.auth.UserPrincipal;
+import io.sluicemq.api.link.OutboundConnector;
+import io.sluicemq.api.link.SaslClientExchange;
 import io.sluicemq.api.message.MessageFilter;
 import io.sluicemq.api.transport.Protocol;
 import io.sluicemq.api.transport.ProtocolEngine;
+import io.sluicemq.api.transport.TransportConnection;
 import io.sluicemq.base.Loop;
+import io.sluicemq.bridge.LinkEngine;
+import io.sluicemq.bridge.LinkEnvironment;
 import io.sluicemq.broker.engine.BrokerEngine;
 import io.sluicemq.broker.engine.RecoveredBrokerState;
 import io.sluicemq.broker.observe.metrics.BrokerCounters;
@@ -40,6 +45,7 @@ import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Set;
+import java.util.UUID;
 import java.util.function.Function;
 import java.util.stream.IntStream;
 
@@ -67,6 +73,7 @@ public final class DeterministicBroker implements BrokerUnderTest {
     private final List<Client> clients = new ArrayList<>();
     private final BrokerEngine broker;
     private int names;
+    private boolean linked;
 
     public DeterministicBroker() {
         this(2);
@@ -74,8 +81,14 @@ public final class DeterministicBroker implements BrokerUnderTest {
 
     /** The connections take the loops in turn, beginning with the first. */
     public DeterministicBroker(int loopCount) {
+        this(loopCount, UUID.randomUUID());
+    }
+
+    /** @param id identifies the journal, and so the broker to linked brokers */
+    public DeterministicBroker(int loopCount, UUID id) {
         loops = new ManualLoopGroup(loopCount);
-        RecoveredBrokerState state = BackgroundJournal.open(loops, RecoveredBrokerState::open);
+        RecoveredBrokerState state = BackgroundJournal.open(
+                loops, (disk, options, workers) -> RecoveredBrokerState.open(disk, options, workers, id));
         journal = state.journal();
         broker = new BrokerEngine(
                 new BrokerConfig(List.of("/"), 16 << 20, () -> "name" + names++)
@@ -104,15 +117,31 @@ public final class DeterministicBroker implements BrokerUnderTest {
 
     @Override
     public Socket dial(int receiveBufferBytes) {
-        return new SimulatedSocket(this, providers.stream().map(provider -> provider.create(context())).toList());
+        return new SimulatedSocket(this, protocols());
+    }
+
+    /** Returns the protocols that a listener would detect. */
+    public List<Protocol> protocols() {
+        return providers.stream().map(provider -> provider.create(context())).toList();
+    }
+
+    /** Returns an engine for bridges and federations on the first loop. It accepts every broker. */
+    public LinkEngine newLinkEngine(OutboundConnector connector, SaslClientExchange login) {
+        linked = true;
+        return new LinkEngine(new LinkEnvironment(
+                broker, broker.operations(_ -> null), new AcceptAll(UserAccess.ALL.withLink(true)),
+                Amqp10Provider.options(SETTINGS), List.of(loops.get(0)), connector, (_, _, _) -> login,
+                providers.stream().map(ProtocolProvider::format).toList(), 1, Duration.ZERO,
+                broker.connectionMemory()));
     }
 
     private Protocol amqp10() {
-        return new Amqp10Protocol(broker, new AcceptAll(), Amqp10Provider.options(SETTINGS), (_, _, _) -> null);
+        return new Amqp10Protocol(broker, new AcceptAll(UserAccess.ALL), Amqp10Provider.options(SETTINGS),
+                (_, _, _) -> null);
     }
 
     private ProtocolContext context() {
-        return new ProtocolContext(broker, new AcceptAll(), SETTINGS);
+        return new ProtocolContext(broker, new AcceptAll(UserAccess.ALL), SETTINGS);
     }
 
     public ManualLoopGroup loops() {
@@ -132,9 +161,13 @@ public final class DeterministicBroker implements BrokerUnderTest {
 
     /** Opens a connection that bypasses the detection of the protocol. */
     public Client connect(Function<ProtocolContext, Protocol> protocol) {
+        return open(protocol.apply(context())::open);
+    }
+
+    /** Opens a connection in either direction, with the given engine on the broker's side. */
+    public Client open(Function<TransportConnection, ProtocolEngine> engine) {
         FakeTransportConnection wire = new FakeTransportConnection(loops.get(clients.size() % loops.size()));
-        Protocol server = protocol.apply(context());
-        Client client = new Client(wire, wire.loop().call(() -> server.open(wire)));
+        Client client = new Client(wire, wire.loop().call(() -> engine.apply(wire)));
         wire.engine(client.engine);
         clients.add(client);
         return client;
@@ -175,6 +208,13 @@ public final class DeterministicBroker implements BrokerUnderTest {
         clients.forEach(client -> client.wire.loop().run(client.engine::closed));
         clients.clear();
         loops.runAll();
+        if (linked) { // messages that are in doubt stay unacknowledged until they are released
+            Loop home = broker.homeLoop();
+            home.execute(() -> broker.inDoubt(home, _ -> true, Callback.of(_ -> {}, error -> {
+                throw new AssertionError(error);
+            })));
+            loops.runAll();
+        }
         BrokerCounters left = counters();
         if (left.connections() != 0 || left.channels() != 0 || left.consumers() != 0 || left.parkedMessages() != 0
                 || left.unsettledMessages() != 0 || left.messageBytes() < 0) {
@@ -202,7 +242,7 @@ public final class DeterministicBroker implements BrokerUnderTest {
             return this;
         }
 
-        byte[] takeOutput() {
+        public byte[] takeOutput() {
             byte[] output = wire.writtenBytes();
             if (output.length > 0 && !wire.ended()) {
                 wire.loop().run(engine::flushed);
@@ -211,7 +251,7 @@ public final class DeterministicBroker implements BrokerUnderTest {
         }
     }
 
-    private static final class AcceptAll implements Authenticator {
+    private record AcceptAll(UserAccess access) implements Authenticator {
         @Override
         public List<String> mechanisms(Peer peer) {
             return List.of("PLAIN");
@@ -220,7 +260,7 @@ public final class DeterministicBroker implements BrokerUnderTest {
         @Override
         public SaslExchange begin(String mechanism, Peer peer, Loop loop) {
             return (_, reply) -> reply
-                    .onSuccess(new SaslStep.Success(UserPrincipal.named("guest", UserAccess.ALL), null));
+                    .onSuccess(new SaslStep.Success(UserPrincipal.named("guest", access), null));
         }
 
         @Override

@@ -2,12 +2,14 @@ package io.sluicemq.hostile.fuzz;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
+import io.netty.buffer.Unpooled;
 import io.sluicemq.api.admin.Counter;
 import io.sluicemq.api.consumer.Delivery;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.message.MessageFilter;
 import io.sluicemq.api.message.MessageFormat;
 import io.sluicemq.api.message.PortableMessage;
+import io.sluicemq.api.transport.Protocol;
 import io.sluicemq.bridge.LinkCodecRoundTrip;
 import io.sluicemq.broker.observe.metrics.BrokerCounters;
 import io.sluicemq.harness.DeterministicBroker;
@@ -33,8 +35,9 @@ import io.sluicemq.protocol.mqtt.MqttProvider;
 import io.sluicemq.protocol.openwire.message.OpenWireMessageFormat;
 import io.sluicemq.selector.InvalidSelectorException;
 import io.sluicemq.selector.SelectorCompiler;
-import java.lang.reflect.Method;
+import io.sluicemq.transport.websocket.WebSocketProtocol;
 import java.nio.ByteBuffer;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
@@ -63,6 +66,9 @@ final class FuzzTargets {
     /** These cannot reach the exchange through which the others exchange messages. */
     private static final List<FuzzedProtocol> MQTT = List.of(new FuzzedMqtt(4), new FuzzedMqtt(5));
 
+    /** The login targets cover the input after a protocol's header. */
+    private static final int DETECTED_BYTES = 32;
+
     private FuzzTargets() {}
 
     static List<FuzzTarget> all() {
@@ -81,6 +87,12 @@ final class FuzzTargets {
                 all.add(new FuzzTarget(name + "-message", protocol.messages(), input -> convert(protocol, input)));
             }
         }
+        all.add(new FuzzTarget(
+                "detection",
+                Stream.concat(PROTOCOLS.stream(), MQTT.stream())
+                        .map(protocol -> Arrays.copyOf(protocol.login(), DETECTED_BYTES)).toList(),
+                FuzzTargets::detect));
+        all.addAll(LinkTargets.all());
         // These need no broker and run much faster.
         all.add(stored("codec-amqp091", PROTOCOLS.getFirst(), Amqp091MessageFormat.INSTANCE));
         all.add(stored("codec-core", new FuzzedCore("artemis", CoreDialect.ARTEMIS), CoreMessageFormat.INSTANCE));
@@ -105,15 +117,13 @@ final class FuzzTargets {
                 "codec-link-interests", texts("=x%2C=a.#%2Cd%2Cn1\n=%2C=%252C%2Ct%2Cn1%2Cn2"),
                 LinkCodecRoundTrip::interests));
         all.add(new FuzzTarget("codec-link-demand", texts("n > 1%2Cn1%2Cn2,*,?%2Cn3"), LinkCodecRoundTrip::demand));
-        all.add(sasl("codec-sasl-plain", "SaslPlainResponseParser", "\0guest\0guest"));
-        all.add(sasl("codec-sasl-amqplain", "AmqplainResponseParser", "\5LOGINS\0\0\0\1a\bPASSWORDS\0\0\0\1b"));
-        all.add(sasl("codec-sasl-scram-first", "ScramMessageParser$ClientFirst", "n,,n=a=2Cb,r=nonce"));
-        all.add(sasl("codec-sasl-scram-final", "ScramMessageParser$ClientFinal",
-                "c=biws,r=nonce,p=" + "A".repeat(43) + "="));
+        all.addAll(LoginTargets.all());
+        all.addAll(PatternTargets.all());
+        all.addAll(NodeTargets.all());
         return all;
     }
 
-    private static List<byte[]> texts(String... texts) {
+    static List<byte[]> texts(String... texts) {
         return Stream.of(texts).map(text -> text.getBytes(UTF_8)).toList();
     }
 
@@ -123,6 +133,24 @@ final class FuzzTargets {
         boolean open = broker.counters().channels() + broker.counters().get(Counter.RESUMABLE_SESSIONS) > 0;
         broker.close();
         return open;
+    }
+
+    /** Offers a growing prefix of the input to every protocol, and passes it to the first that matches. */
+    private static boolean detect(byte[] input) {
+        byte[] first = Arrays.copyOf(input, Math.min(input.length, DETECTED_BYTES));
+        try (DeterministicBroker broker = new DeterministicBroker()) {
+            List<Protocol> protocols = new ArrayList<>(broker.protocols());
+            protocols.add(new WebSocketProtocol(List.copyOf(protocols), List.of(), Duration.ofSeconds(10)));
+            for (int length = 1; length <= first.length; length++) {
+                for (Protocol protocol : protocols) {
+                    if (protocol.match(Unpooled.wrappedBuffer(first, 0, length)) == Protocol.Match.YES) {
+                        broker.open(protocol::open).prepare(first);
+                        return true;
+                    }
+                }
+            }
+            return false;
+        }
     }
 
     /** Delivers a message to a subscriber of every protocol. No message may disconnect a subscriber. */
@@ -224,21 +252,5 @@ final class FuzzTargets {
         } catch (MalformedMessageException e) {
             return false;
         }
-    }
-
-    /** Calls a package-private parser directly, because the authenticator hashes passwords on other threads. */
-    private static FuzzTarget sasl(String name, String parser, String seed) {
-        return new FuzzTarget(name, texts(seed), input -> {
-            try {
-                Method read = Class.forName("io.sluicemq.security." + parser).getDeclaredMethod("read", byte[].class);
-                read.setAccessible(true);
-                return read.invoke(null, (Object) input) != null;
-            } catch (ReflectiveOperationException e) {
-                if (e.getCause() != null && e.getCause().getClass().getSimpleName().equals("AuthenticationException")) {
-                    return false;
-                }
-                throw new IllegalStateException(e);
-            }
-        });
     }
 }

@@ -5,7 +5,11 @@ import java.io.File;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
 import java.util.concurrent.Callable;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
 import picocli.CommandLine;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
@@ -15,17 +19,28 @@ import picocli.CommandLine.Option;
         description = "Fuzzes the network decoders with coverage guidance.")
 public final class JazzerCampaign implements Callable<Void> {
 
+    /** The classes whose coverage and comparisons guide the fuzzer. The rest of the broker would only slow it down. */
+    private static final String INSTRUMENTED = Stream.of(
+            "protocol.**", "selector.**", "security.**", "transport.**", "bridge.**", "shard.control.**", "cluster.**",
+            "management.http.**", "broker.routing.**", "base.WildcardPattern", "base.TopicFilterMap",
+            "base.PercentEncoding", "base.Utf8Decoder", "store.JournalManifest")
+            .map(name -> "io.sluicemq." + name).collect(Collectors.joining(File.pathSeparator));
+
     @Option(names = "--seconds", description = "Total duration.")
     int seconds = 120;
 
-    @Option(names = "--targets", description = "Part of the target names, such as amqp10, message or codec.")
+    @Option(names = "--targets", description = "Parts of the target names, such as codec or stomp,websocket.")
     String targets = "";
 
     @Option(names = "--findings", description = "Number of distinct findings after which to stop.")
     int findings = 1;
 
-    @Option(names = "--directory", description = "Keeps the corpus between runs.")
+    @Option(names = "--directory", description = "Collects the inputs and the findings of all runs.")
     Path directory = Path.of("target", "jazzer");
+
+    @Option(names = "--save",
+            description = "Instead of fuzzing, add the collected inputs to the repository's corpus, and minimize it.")
+    boolean save;
 
     public static void main(String[] args) {
         System.exit(new CommandLine(new JazzerCampaign()).execute(args));
@@ -33,23 +48,26 @@ public final class JazzerCampaign implements Callable<Void> {
 
     @Override
     public Void call() throws IOException, InterruptedException {
-        Path corpus = Files.createDirectories(directory.resolve("corpus" + targets));
+        Path inputs = Files.createDirectories(directory.resolve("inputs"));
         System.setProperty(JazzerEntryPoint.TARGETS_PROPERTY, targets);
-        System.setProperty(JazzerEntryPoint.CORPUS_PROPERTY, corpus.toString());
-        Jazzer.main(new String[] {
-            "--target_class=" + JazzerEntryPoint.class.getName(),
-            "--instrumentation_includes=" + String.join(File.pathSeparator,
-                    "io.sluicemq.protocol.**", "io.sluicemq.selector.**", "io.sluicemq.security.**",
-                    "io.sluicemq.transport.websocket.**"),
-            "--custom_hook_includes=io.sluicemq.protocol.**" + File.pathSeparator + "io.sluicemq.selector.**",
-            "--keep_going=" + findings,
-            "--reproducer_path=" + directory,
-            "-artifact_prefix=" + directory + File.separator,
-            "-max_total_time=" + seconds,
-            "-max_len=4096",
-            "-timeout=300", // the first inputs include the instrumentation of every class
-            corpus.toString()
-        });
+        System.setProperty(JazzerEntryPoint.INPUTS_PROPERTY, inputs.toString());
+        List<String> arguments = new ArrayList<>(List.of(
+                "--target_class=" + JazzerEntryPoint.class.getName(),
+                "--instrumentation_includes=" + INSTRUMENTED,
+                "--custom_hook_includes=" + INSTRUMENTED,
+                "--keep_going=" + findings,
+                "--reproducer_path=" + directory,
+                "-artifact_prefix=" + directory + File.separator,
+                "-max_len=6000",
+                "-timeout=300")); // the first inputs include the instrumentation of every class
+        if (save) {
+            Path checkout = Path.of(System.getProperty("sluicemq.checkout", ""));
+            System.setProperty(JazzerEntryPoint.SAVE_PROPERTY, checkout.resolve(FuzzCorpus.SOURCE).toString());
+            arguments.add("-runs=0");
+        } else {
+            arguments.addAll(List.of("-max_total_time=" + seconds, "-reload=0", inputs.toString()));
+        }
+        Jazzer.main(arguments.toArray(String[]::new));
         return null;
     }
 }
