@@ -22,6 +22,11 @@ final class Amqp091Lockstep {
     /** An option of any step: all queues that allow it are first emptied. */
     static final String EMPTY_FIRST = "empty-first";
 
+    /** The patience for two runs on SluiceMQ: they differ once markers show that the broker has nothing left to do. */
+    static final Duration UNTIL_IDLE = Duration.ZERO;
+
+    /** A message can take this many hops that nobody observes: it expires, is journaled, and is then dispatched. */
+    private static final int IDLE_FLUSHES = 3;
     private static final long TIMER_MARGIN_MILLIS = 100;
     private static final long MAX_POLL_INTERVAL_MILLIS = 250;
 
@@ -37,7 +42,8 @@ final class Amqp091Lockstep {
     private long renewedAtNanos;
 
     /**
-     * @param patience how long the brokers may show different things before that counts as a difference
+     * @param patience how long the brokers may show different things before that counts as a difference, or
+     *     {@link #UNTIL_IDLE}
      * @param awaitRestart returns when both brokers have been restarted
      */
     Amqp091Lockstep(Amqp091ProgramRun ours, Amqp091ProgramRun theirs, Duration patience, Runnable awaitRestart) {
@@ -98,7 +104,7 @@ final class Amqp091Lockstep {
                 && (theirStep.action() == Action.PUBLISH || theirStep.action() == Action.COMMIT)) {
             Thread.sleep(Amqp091Programs.TTL_MILLIS + TIMER_MARGIN_MILLIS);
         }
-        if ((ourEffect || theirEffect) && !await(patience, this::agree)) {
+        if ((ourEffect || theirEffect) && !awaitAgreement(this::agree)) {
             diverge();
         }
         runs.forEach(Amqp091ProgramRun::acceptObservation);
@@ -137,11 +143,27 @@ final class Amqp091Lockstep {
         }) && !hasFailed()) {
             (ours.hasReadQueues() ? theirs : ours).trace.fail(new TimeoutException("cannot read a queue to its end"));
         }
-        if (!await(patience, () -> agree() || diverged && ours.trace.lostComparedTo(theirs.trace).isEmpty())) {
+        if (!awaitAgreement(() -> agree() || diverged && ours.trace.lostComparedTo(theirs.trace).isEmpty())) {
             diverge();
         }
         runs.forEach(Amqp091ProgramRun::acceptObservation);
         runs.forEach(Amqp091ProgramRun::endLine);
+    }
+
+    private boolean awaitAgreement(BooleanSupplier condition) throws InterruptedException {
+        if (!patience.equals(UNTIL_IDLE)) {
+            return await(patience, condition);
+        }
+        List<String> last = List.of();
+        for (int unchanged = 0; !condition.getAsBoolean() && !hasFailed(); runs.forEach(Amqp091ProgramRun::flush)) {
+            List<String> now = runs.stream().map(run -> run.observation(false)).toList();
+            unchanged = now.equals(last) ? unchanged + 1 : 0;
+            if (unchanged == IDLE_FLUSHES) {
+                return false;
+            }
+            last = now;
+        }
+        return !hasFailed();
     }
 
     /**

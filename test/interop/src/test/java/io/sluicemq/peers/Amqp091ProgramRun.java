@@ -10,6 +10,7 @@ import com.rabbitmq.client.Channel;
 import com.rabbitmq.client.Connection;
 import com.rabbitmq.client.ConnectionFactory;
 import com.rabbitmq.client.Delivery;
+import com.rabbitmq.client.MessageProperties;
 import io.sluicemq.broker.settings.compatibility.CompatibilityEntry.Target;
 import io.sluicemq.harness.BrokerUnderTest;
 import io.sluicemq.harness.RealClients;
@@ -31,6 +32,7 @@ import java.util.TreeSet;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.ScheduledThreadPoolExecutor;
+import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 
@@ -43,6 +45,7 @@ final class Amqp091ProgramRun {
     private static final int OBSERVER = -1;
     private static final String DEAD = "dead";
     private static final String END_OF_STREAM = "end";
+    private static final String MARKER = "marker";
     private static final Set<String> NO_POLICY_KEYS = Set.of("operator", "pattern", "rank", "apply-to", "exchange",
             Amqp091Lockstep.CANCEL_FIRST, Amqp091Lockstep.RELEASE_FIRST, Amqp091Lockstep.EMPTY_FIRST);
 
@@ -68,6 +71,7 @@ final class Amqp091ProgramRun {
     private final Set<String> received = ConcurrentHashMap.newKeySet();
     private final List<Event> observed = new ArrayList<>();
     private final Map<String, String> depths = new TreeMap<>();
+    private final Semaphore markers = new Semaphore(0);
     private final StringBuilder line = new StringBuilder();
     private Connection observer;
     private Channel probe;
@@ -149,7 +153,28 @@ final class Amqp091ProgramRun {
         });
     }
 
+    /**
+     * Waits until a persistent marker is confirmed and has passed the queue of dead letters. On SluiceMQ, whose queues
+     * share one journal, all earlier records are then durable, and the dead letters ahead of the marker have arrived.
+     */
+    void flush() {
+        attempt(() -> {
+            try (Channel channel = observer.createChannel()) {
+                channel.confirmSelect();
+                channel.basicPublish("", DEAD, MessageProperties.MINIMAL_PERSISTENT_BASIC, MARKER.getBytes(UTF_8));
+                channel.waitForConfirmsOrDie(timeout.toMillis());
+            }
+            if (!markers.tryAcquire(timeout.toMillis(), TimeUnit.MILLISECONDS)) {
+                throw new TimeoutException("the marker did not arrive");
+            }
+        });
+    }
+
     private void onDeadLetter(Delivery message) {
+        if (idOf(message).equals(MARKER)) {
+            markers.release();
+            return;
+        }
         Map<String, Object> headers = message.getProperties().getHeaders();
         String queue = String.valueOf(headers == null ? null : headers.get("x-last-death-queue"));
         // A broker can round the time of the publish down to a millisecond.

@@ -32,7 +32,7 @@ class CompatibilityCoverageTest {
         Set<String> detected = ConcurrentHashMap.newKeySet();
         try (EmbeddedBroker broker = ManagedBroker.startSluiceMq()) {
             ManagedBroker managed = ManagedBroker.of(broker);
-            BrokerPair pair = new BrokerPair(managed, managed, Duration.ofSeconds(60), Duration.ofMillis(250));
+            BrokerPair pair = new BrokerPair(managed, managed, Duration.ofSeconds(60), Amqp091Lockstep.UNTIL_IDLE);
             BrokerPair.runAll(TableEntries.SAME.stream().<Runnable>map(entry -> () -> {
                 if (SEEDS.stream().filter(seed -> TableEntries.focusOf(seed).equals(entry))
                         .map(RabbitMqComparison::programOf).filter(program -> !BrokerPair.restarts(program))
