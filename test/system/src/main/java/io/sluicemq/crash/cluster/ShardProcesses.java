@@ -46,6 +46,9 @@ final class ShardProcesses {
 
     private static final int SINGLE_PORTS = 4;
 
+    /** A move that caused the timeouts itself would otherwise be repeated until it happened to succeed. */
+    private static final int MAX_MOVE_ATTEMPTS = 3;
+
     /** The shards that are single brokers, oldest first. Each has the name of its process. */
     final List<String> singles = new ArrayList<>();
 
@@ -207,11 +210,14 @@ final class ShardProcesses {
 
     /** Moves a virtual host unless it is on the target. Only a timeout within the cluster may cancel the move. */
     void move(String virtualHost, String target) throws IOException, InterruptedException {
-        while (!holder(virtualHost).equals(target)) {
+        for (int attempt = 1; !holder(virtualHost).equals(target); attempt++) {
             long timeouts = clusterTimeouts();
             startMove(virtualHost, target);
-            if (!holder(virtualHost).equals(target) && clusterTimeouts() == timeouts) {
-                throw new AssertionError("a move failed without a fault: " + get(path(virtualHost) + "/move"));
+            if (!holder(virtualHost).equals(target)) {
+                JsonNode status = get(path(virtualHost) + "/move");
+                ClusterHistory.check(clusterTimeouts() != timeouts, "a move failed without a fault", status);
+                ClusterHistory.check(attempt < MAX_MOVE_ATTEMPTS, "timeouts have cancelled every attempt", status);
+                System.out.println("Repeating a move after a timeout in the cluster: " + status);
             }
         }
     }
