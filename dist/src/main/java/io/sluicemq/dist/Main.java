@@ -150,7 +150,8 @@ public final class Main implements Runnable, LocalBrokerLocator {
     }
 
     static CommandLine commandLine(List<String> commands) {
-        CommandLine main = new CommandLine(new Main());
+        // A name or a body may begin with '@', which would otherwise name a file of further arguments.
+        CommandLine main = new CommandLine(new Main()).setExpandAtFiles(false);
         commands.forEach(name -> main.addSubcommand(name, command(name)));
         return HelpRenderer.install(main, SECTIONS);
     }

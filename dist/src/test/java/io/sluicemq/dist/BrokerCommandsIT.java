@@ -534,6 +534,27 @@ class BrokerCommandsIT {
     }
 
     @Test
+    void shouldPrintACommandThatUndoesThePurgeInItsVirtualHost() {
+        shell.runOk("limit", "#", "history-max-age=1h");
+        shell.runOk("declare", "queue", "q", "--vhost", "other");
+        shell.runOk("send", "q", "--vhost", "other", "x");
+
+        String report = shell.runOk("purge", "q", "--vhost", "other").err().strip();
+
+        String undo = report.substring(report.indexOf("to undo: sluicemq ") + "to undo: sluicemq ".length());
+        assertThat(shell.runOk(undo.split(" ")).err()).isEqualTo("1 message replayed\n");
+    }
+
+    @Test
+    void shouldNotTakeANameForAFileOfArguments() throws Exception {
+        String name = "@" + Files.writeString(dir.resolve("arguments"), "another");
+
+        shell.runOk("declare", "queue", name);
+
+        assertThat(names(shell.runOk("get", "queues", "-o", "json"))).containsExactly(name);
+    }
+
+    @Test
     void shouldPauseAndResume() {
         shell.runOk("declare", "queue", "q");
         shell.runOk("send", "q", "x");

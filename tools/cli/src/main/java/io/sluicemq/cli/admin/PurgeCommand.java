@@ -1,6 +1,7 @@
 package io.sluicemq.cli.admin;
 
 import io.sluicemq.adminapi.message.PurgePreviewInfo;
+import io.sluicemq.base.ShellCommand;
 import io.sluicemq.cli.text.TerminalEscaper;
 import io.sluicemq.cli.text.UnitFormat;
 import java.time.Instant;
@@ -46,8 +47,8 @@ public final class PurgeCommand extends BrokerCommand {
             confirmation.require(api, "Delete " + messages + " of " + queue);
             api.delete(path + "/contents", Map.of(), Map.of());
             return "queue " + queue + " purged; it had " + messages + (preview.undoable() && preview.messages() > 0
-                    ? "; to undo: sluicemq replay " + queue + " --reason purged --since "
-                            + Instant.ofEpochMilli(preview.at())
+                    ? "; to undo: " + ShellCommand.of("replay", queue).inVirtualHost(api.virtualHost())
+                            .with("--reason", "purged").with("--since", Instant.ofEpochMilli(preview.at()).toString())
                     : "");
         });
     }

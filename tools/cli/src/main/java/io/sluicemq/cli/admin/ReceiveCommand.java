@@ -7,6 +7,7 @@ import com.rabbitmq.client.Envelope;
 import com.rabbitmq.client.GetResponse;
 import com.rabbitmq.client.ShutdownSignalException;
 import io.sluicemq.adminapi.resource.QueueInfo;
+import io.sluicemq.base.ShellCommand;
 import io.sluicemq.cli.http.BrokerUnreachableException;
 import io.sluicemq.cli.http.HttpApiClient;
 import io.sluicemq.cli.http.RequestFailedException;
@@ -101,7 +102,7 @@ public final class ReceiveCommand extends AmqpConsumerCommand {
 
     private void reportEmpty(HttpApiClient api) {
         err().println(TerminalEscaper.escape(isPaused(api)
-                ? queue + " is paused; run 'sluicemq resume " + queue + "' to resume delivery"
+                ? queue + " is paused; run '" + ShellCommand.of("resume", queue).inVirtualHost(api.virtualHost()) + "' to resume delivery"
                 : "No messages available in " + queue + "."));
     }
 

@@ -7,6 +7,7 @@ import io.sluicemq.adminapi.message.ExchangePublishRequest;
 import io.sluicemq.adminapi.message.PublishOutcome;
 import io.sluicemq.adminapi.message.PublishProperties;
 import io.sluicemq.base.FileErrorFormatter;
+import io.sluicemq.base.ShellCommand;
 import io.sluicemq.base.Utf8Decoder;
 import io.sluicemq.base.option.SpellingSuggester;
 import io.sluicemq.cli.http.BrokerConnectionOptions;
@@ -195,7 +196,7 @@ public final class SendCommand extends BrokerCommand {
                 : unrouted + " of " + UnitFormat.count(sent, "message") + " unroutable"
                         + (usesDefaultExchange() && isMissing(api)
                                 ? ": no queue '" + key + "' in virtual host '" + api.virtualHost()
-                                        + "'; create it with 'sluicemq declare queue " + key + "'"
+                                        + "'; create it with '" + ShellCommand.of("declare queue", key).inVirtualHost(api.virtualHost()) + "'"
                                 : "")));
         return unrouted == 0 ? 0 : BrokerConnectionOptions.EXIT_FAILED;
     }
