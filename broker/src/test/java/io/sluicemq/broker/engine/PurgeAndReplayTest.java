@@ -24,6 +24,8 @@ import io.sluicemq.api.message.Message;
 import io.sluicemq.api.topology.TopologyOperations.ExchangeSpec;
 import io.sluicemq.broker.engine.JournaledTestBroker.Setup;
 import io.sluicemq.broker.engine.TestBroker.TestClient;
+import io.sluicemq.broker.settings.AddressConfigKeys;
+import io.sluicemq.broker.settings.AddressFullPolicy;
 import io.sluicemq.broker.settings.AddressRule;
 import io.sluicemq.broker.settings.AddressSettings;
 import java.time.Duration;
@@ -326,6 +328,32 @@ class PurgeAndReplayTest {
         assertThat(contents()).map(Queued::body).isEqualTo(before.subList(2, 40));
         assertThat(replay("acknowledged", 0).processed()).isOne();
         assertThat(contents()).map(Queued::body).containsOnlyOnce(before.getFirst());
+    }
+
+    @ParameterizedTest
+    @CsvSource({"true, 0", "false, 0", "true, 50000", "false, 50000"})
+    void shouldNotRestoreAMessageThatAMoveHoldsDuringThePurge(boolean completes, long delayMillis) {
+        startWithQueue(HISTORY, AddressRule.of("full").with(AddressConfigKeys.MAX_SIZE_MESSAGES, 1L)
+                .with(AddressConfigKeys.ADDRESS_FULL_POLICY, AddressFullPolicy.BLOCK));
+        client.declaresDurable("full", Map.of());
+        send("full", "first");
+        Stream.of("a", "b", "c").forEach(
+                body -> client.publishes(message("", "q", body, true, 0, Message.NO_TTL).delay(now(), delayMillis)));
+        CompletableFuture<Void> cancellation = new CompletableFuture<>();
+        CompletableFuture<MessageOperationStatus> move = admin.apply(ANN, "/", "q", MessageSelection.ALL.first(1),
+                MessageAction.toQueue(MessageAction.Kind.MOVE, "full"), _ -> {}, cancellation);
+        broker.settle();
+
+        assertThat(broker.await(admin.purge(ANN, "/", "q"))).isEqualTo(2);
+        if (completes) {
+            client.settles(client.gets("full"), Outcome.ACCEPTED);
+        } else {
+            cancellation.complete(null);
+        }
+        broker.await(move);
+
+        assertThat(replay("purged", 0).error()).isNull();
+        assertThat(contents()).map(Queued::body).isEqualTo(completes ? List.of("b", "c") : List.of("a", "b", "c"));
     }
 
     @Test

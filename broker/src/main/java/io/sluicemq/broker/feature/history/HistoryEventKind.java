@@ -35,6 +35,9 @@ enum HistoryEventKind {
     /** The reason of an {@link #ENQUEUED} event whose message does not survive a restart. */
     static final String TRANSIENT = "transient";
 
+    /** The reason of a {@link #DELIVERED} event whose message an operator's operation has taken. Traces omit it. */
+    static final String HELD = "held";
+
     /** Returns whether the event has a route and the IDs that the producer has set. */
     boolean isSend() {
         return this == SENT || this == DEAD_LETTERED || this == REPLAYED;

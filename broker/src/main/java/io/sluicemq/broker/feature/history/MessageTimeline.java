@@ -48,6 +48,7 @@ final class MessageTimeline {
         private int unacknowledged;
         private int hop;
         private boolean isTransient;
+        private boolean isHeld;
         private @Nullable String removal;
 
         String state() {
@@ -122,7 +123,7 @@ final class MessageTimeline {
         }
     }
 
-    /** Returns false for the return of a message that only an operator's scan has held. */
+    /** Returns false if an operator's scan takes or returns the message. */
     private static boolean apply(EventBlockReader event, Copies copies) {
         copies.hop = event.hop();
         switch (event.kind()) {
@@ -133,6 +134,8 @@ final class MessageTimeline {
             case DELIVERED -> {
                 copies.ready = Math.max(0, copies.ready - 1);
                 copies.unacknowledged++;
+                copies.isHeld = event.text(EventBlockReader.REASON).equals(HistoryEventKind.HELD);
+                return !copies.isHeld;
             }
             case RETURNED -> {
                 if (copies.unacknowledged == 0) {
@@ -140,6 +143,7 @@ final class MessageTimeline {
                 }
                 copies.unacknowledged--;
                 copies.ready++;
+                return !copies.isHeld;
             }
             case REMOVED -> {
                 if (copies.unacknowledged > 0

@@ -142,6 +142,12 @@ final class QueueTracer implements MessageObserver, QueueJournal.MessageReadCall
         onDelivery(entry, HistoryEventKind.READ, "");
     }
 
+    /** A purge leaves such a message in the queue, so its replay must not select it. */
+    @Override
+    public void onHandedOver(QueueEntry entry) {
+        onDelivery(entry, HistoryEventKind.DELIVERED, HistoryEventKind.HELD);
+    }
+
     @Override
     public void onRequeued(QueueEntry entry, boolean failed) {
         onDelivery(entry, HistoryEventKind.RETURNED, failed ? "failed" : "released");

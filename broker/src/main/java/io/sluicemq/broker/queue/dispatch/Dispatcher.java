@@ -334,6 +334,7 @@ public final class Dispatcher {
     /** Gives an admin operation an entry that is no longer ready, without counting a delivery. */
     public void handOver(QueueEntry entry, QueueConsumer taker) {
         entry.assignTo(taker);
+        queue.observers().onHandedOver(entry);
         taker.onDelivered(entry.windowBytes());
         queue.unacked().add(entry);
         queue.counters().add(Counter.UNSETTLED_MESSAGES, 1);

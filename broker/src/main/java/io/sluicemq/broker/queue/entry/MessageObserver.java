@@ -34,6 +34,9 @@ public interface MessageObserver {
     /** Like {@link #onDelivered}, for a delivery that leaves the message in the queue, such as that to a browser. */
     default void onCopyDelivered(QueueEntry entry) {}
 
+    /** Like {@link #onDelivered}, for an entry that an operator's move, retry or deletion takes. */
+    default void onHandedOver(QueueEntry entry) {}
+
     /** @param failed whether the delivery counts against the delivery limit */
     default void onRequeued(QueueEntry entry, boolean failed) {}
 

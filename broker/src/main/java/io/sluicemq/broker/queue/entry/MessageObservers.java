@@ -70,6 +70,12 @@ public final class MessageObservers {
         }
     }
 
+    public void onHandedOver(QueueEntry entry) {
+        for (MessageObserver each : all) {
+            each.onHandedOver(entry);
+        }
+    }
+
     public void onRequeued(QueueEntry entry, boolean failed) {
         for (MessageObserver each : all) {
             each.onRequeued(entry, failed);
