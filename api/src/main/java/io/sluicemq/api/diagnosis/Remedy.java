@@ -44,6 +44,11 @@ public record Remedy(Action action, String target, String detail, long amount, S
          * overflow a queue, the detail is that queue, and the amount is the size of a batch.
          */
         RETRY,
+        /**
+         * Like {@link #RETRY}, for dead letters that have passed a delay queue since. The detail is the queue that they
+         * left first, and is empty if there are several.
+         */
+        MOVE,
         REPAIR_LINK,
         REPAIR_JOURNAL,
         ADD_DISK_SPACE

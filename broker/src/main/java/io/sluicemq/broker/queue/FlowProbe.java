@@ -234,7 +234,7 @@ final class FlowProbe {
         }
         return new DeadLetters(log == null ? List.of() : log.edges(), now.failures().failed(), blocked, waitsFor,
                 chain == null && held != null, log == null ? null : log.missingRoute(),
-                log == null ? null : log.lastConsumer());
+                log == null ? null : log.lastConsumer(), log != null && log.released());
     }
 
     // ---- limits

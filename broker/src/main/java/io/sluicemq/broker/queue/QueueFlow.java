@@ -103,12 +103,13 @@ public record QueueFlow(
      * @param waitsFor a clause that says why they wait, if the queue knows
      * @param held whether they wait for a route or a length limit
      * @param lastConsumer the label of the latest consumer that failed a message
+     * @param released whether the latest return of a message has not counted as a failed delivery
      */
     public record DeadLetters(
             List<FailureLog.Edge> edges, long failed, boolean blocked, @Nullable String waitsFor, boolean held,
-            FailureLog.@Nullable MissingRoute missingRoute, @Nullable String lastConsumer) {
+            FailureLog.@Nullable MissingRoute missingRoute, @Nullable String lastConsumer, boolean released) {
 
-        static final DeadLetters NONE = new DeadLetters(List.of(), 0, false, null, false, null, null);
+        static final DeadLetters NONE = new DeadLetters(List.of(), 0, false, null, false, null, null, false);
     }
 
     /**

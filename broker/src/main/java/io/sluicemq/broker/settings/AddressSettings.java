@@ -203,12 +203,25 @@ public final class AddressSettings {
      */
     public AddressRule ruleOf(QueueSpec queue) {
         AddressRule merged = merge(matching(queue));
-        if (queue.isNonDurableSubscription() && !merged.find(NON_DURABLE_DEAD_LETTERS).orElse(true)) {
+        if (omitsDeadLetters(queue, merged)) {
             return merged.with(DEAD_LETTER_ADDRESS, null).with(EXPIRY_ADDRESS, null);
         }
-        return isDeadLetterOrExpiryAddress(queue.name()) || matchesTemplate(queue.name())
+        return isConfiguredTarget(queue.name())
                 ? merged.with(MAX_DELIVERY_ATTEMPTS, null).with(DEAD_LETTER_ADDRESS, null).with(EXPIRY_ADDRESS, null)
                 : templates.isEmpty() ? merged : merged.withTargetsFor(queue.address());
+    }
+
+    private static boolean omitsDeadLetters(QueueSpec queue, AddressRule merged) {
+        return queue.isNonDurableSubscription() && !merged.find(NON_DURABLE_DEAD_LETTERS).orElse(true);
+    }
+
+    private boolean isConfiguredTarget(String queue) {
+        return isDeadLetterOrExpiryAddress(queue) || matchesTemplate(queue);
+    }
+
+    /** Returns whether a {@code dead-letter-address} for the queue would take effect. */
+    public boolean appliesDeadLetterAddress(QueueSpec queue) {
+        return !isConfiguredTarget(queue.name()) && !omitsDeadLetters(queue, merge(matching(queue)));
     }
 
     /** Returns whether the queue subscribes to several topics, which may have dead-letter settings of their own. */
@@ -284,7 +297,7 @@ public final class AddressSettings {
 
     /** Returns whether the name is that of a configured, a per-address or a built-in dead-letter queue. */
     public boolean receivesDeadLetters(String queue) {
-        return isDeadLetterOrExpiryAddress(queue) || matchesTemplate(queue) || isBuiltInTarget(queue);
+        return isConfiguredTarget(queue) || isBuiltInTarget(queue);
     }
 
     /** Returns whether the first dead letter of {@code source} creates the queue {@code target}. */

@@ -19,6 +19,7 @@ import io.sluicemq.api.message.MessageFilter;
 import io.sluicemq.api.topology.TopologyOperations.BindingSpec;
 import io.sluicemq.api.topology.TopologyOperations.ExchangeSpec;
 import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
+import io.sluicemq.api.topology.TopologyOperations.QueueStatus;
 import io.sluicemq.broker.engine.TestBroker.TestClient;
 import io.sluicemq.broker.engine.TestBroker.TestConsumer;
 import io.sluicemq.broker.settings.AddressConfigKeys;
@@ -285,7 +286,68 @@ class FlowDiagnosisTest {
     void shouldReportARedeliveryLoop(Outcome outcome) {
         worker(1, 1, outcome, null);
         run(35, 1);
-        assertIncident(IncidentCause.REDELIVERY_LOOP, "while 0 left");
+        assertThat(assertIncident(IncidentCause.REDELIVERY_LOOP, "while 0 left").reason().remedies())
+                .filteredOn(each -> each.action() == Remedy.Action.LIMIT_DELIVERIES)
+                .as("a limit counts only failed deliveries").hasSize(outcome == Outcome.REQUEUED ? 1 : 0);
+    }
+
+    @ParameterizedTest
+    @ValueSource(booleans = {true, false})
+    void shouldNotAdviseARestartThatDeletesTheQueue(boolean exclusive) {
+        client.<QueueStatus>asks(reply -> client.client.topology()
+                .declareQueue(new QueueSpec("own", false, exclusive, !exclusive, Map.of()), reply)).result();
+        client.consumes("own", 100);
+        eachStep.add(() -> client.publishes(message("", "own", "m")));
+        run(35, 0);
+        assertThat(assertIncident(IncidentCause.STALLED_CONSUMER, "").reason().advice())
+                .contains("Keep it connected").doesNotContain("Restart", "close connection");
+    }
+
+    private String adviceAfterARejectionIn(String queue) {
+        client.publishes(message("", queue, "m"));
+        run(11, 0);
+        client.settles(client.gets(queue), Outcome.REJECTED);
+        return assertIncident(IncidentCause.REJECTIONS, "rejects").reason().advice();
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {"#", "a.>", "jobs#1", "a..b", "{name}", "dead", ""})
+    void shouldNotAdviseASettingThatIsRefusedIgnoredOrAppliedToOtherQueues(String name) {
+        configure(AddressRule.of("q").with(AddressConfigKeys.DEAD_LETTER_ADDRESS, "dead"));
+        String queue = name.isEmpty()
+                ? client.<QueueStatus>asks(reply -> client.client.topology()
+                        .declareQueue(new QueueSpec("", false, false, false, Map.of()), reply)).result().name()
+                : name;
+        if (!name.isEmpty() && !name.equals("dead")) {
+            client.declares(queue, Map.of());
+        }
+        assertThat(adviceAfterARejectionIn(queue)).contains("with a policy").doesNotContain("sluicemq limit");
+    }
+
+    @Test
+    void shouldSayThatASettingAppliesToOtherVirtualHosts() {
+        assertThat(adviceAfterARejectionIn("q")).contains("`sluicemq limit q dead-letter-address=q.dead`.");
+
+        settled(broker.engine.addVirtualHost("other", AddressSettings.NONE, Map.of()));
+
+        assertThat(broker.reasonOf("q").advice()).contains("q.dead`, which applies to this name in every virtual host");
+    }
+
+    @Test
+    void shouldAcceptAConsumerThatAcknowledgesInBatchesUntilItStops() {
+        TestConsumer consumer = client.consumes("q", 1000);
+        consumer.onDelivery = (to, delivery) -> to.port.written(delivery.windowBytes());
+        run(50, 1);
+        for (int batch = 0; batch < 2; batch++) {
+            consumer.deliveries.forEach(each -> client.settles(each, Outcome.ACCEPTED));
+            consumer.deliveries.clear();
+            for (int i = 0; i < 10; i++) {
+                run(5, 1);
+                assertThat(incidents()).map(broker.verdict()::explain).isEmpty();
+            }
+        }
+        run(110, 1);
+        assertIncident(IncidentCause.STALLED_CONSUMER, "has acknowledged none");
     }
 
     @Test
@@ -333,7 +395,8 @@ class FlowDiagnosisTest {
         assertThat(incidents()).isEmpty();
 
         run(6, 0);
-        assertIncident(IncidentCause.RETENTION, "reading frees nothing");
+        assertThat(assertIncident(IncidentCause.RETENTION, "reading frees nothing").reason().advice())
+                .contains("`sluicemq limit log max-size-messages=800`");
     }
 
     @Test

@@ -50,7 +50,7 @@ public record BrokerFlows(
         List<RankedIncident> ranked = new ArrayList<>();
         for (HostTopology host : hosts) {
             FlowGraph graph = new FlowGraph(host, queuesByHost.getOrDefault(host.name(), List.of()),
-                    alternateByHost.getOrDefault(host.name(), List.of()));
+                    alternateByHost.getOrDefault(host.name(), List.of()), hosts.size() > 1);
             HostDiagnosis diagnosis = new HostDiagnosis(graph, linksByHost.getOrDefault(host.name(), List.of()));
             unroutedKeys.addAll(diagnosis.alternateKeys());
             diagnoses.put(host.name(), diagnosis);

@@ -33,6 +33,7 @@ final class ConsumerRules {
     /** A consumer has stalled once it needs this many times as long for a message as usual. */
     private static final int STALL_FACTOR = 5;
     private static final int PAUSE_FACTOR = 3;
+    private static final int BATCH_FACTOR = 2;
     private static final int MAX_SMALL_PREFETCH = 9;
     /** A longer time from a delivery to its acknowledgement is spent in the application and not in the network. */
     private static final double MAX_ROUND_TRIP_SECONDS = 0.25;
@@ -93,13 +94,19 @@ final class ConsumerRules {
         } else if (stalled() instanceof DiagnosisBuilder found) {
             return found;
         }
-        boolean behind = isBehind();
+        boolean behind = isBehind() && !collectsBatch();
         if (behind && busyGroup() instanceof DiagnosisBuilder found) {
             return found;
         } else if (largePrefetch(behind) instanceof DiagnosisBuilder found) {
             return found;
         }
         return behind ? slow() : null;
+    }
+
+    /** A consumer that acknowledges in batches holds all messages, and for no longer than it has before. */
+    private boolean collectsBatch() {
+        return !harmful && queue.backlog().ready() == 0 && queue.processedRate() == 0 && consumers.stream()
+                .anyMatch(each -> queue.backlog().waitedMillis() <= BATCH_FACTOR * each.longestPauseMillis());
     }
 
     private static boolean hasCredit(Reader consumer) {

@@ -3,12 +3,9 @@ package io.sluicemq.broker.admin.diagnosis;
 import io.sluicemq.base.CountFormat;
 import io.sluicemq.broker.queue.QueueFlow;
 import java.util.concurrent.TimeUnit;
-import java.util.regex.Pattern;
 
 /** Formats the numbers and names in evidence and advice. */
 final class DiagnosisFormat {
-
-    private static final Pattern PLAIN_WORD = Pattern.compile("[\\w/][\\w.:@/-]*");
 
     private DiagnosisFormat() {}
 
@@ -27,16 +24,16 @@ final class DiagnosisFormat {
         return rate(queue.recent().perSecond(recentMessages));
     }
 
+    /** Like {@link #rate}, for the subject of a plural verb. */
+    static String pluralRate(QueueFlow queue, long recentMessages) {
+        return rate(queue, recentMessages).replaceFirst("^1 message ", "1.0 messages ");
+    }
+
     static String messages(long count) {
         return CountFormat.format(count, "message");
     }
 
     static String seconds(long millis) {
         return TimeUnit.MILLISECONDS.toSeconds(millis) + " s";
-    }
-
-    /** Quotes a name for a POSIX shell, because clients choose names and operators paste the commands. */
-    static String argument(String name) {
-        return PLAIN_WORD.matcher(name).matches() ? name : "'" + name.replace("'", "'\\''") + "'";
     }
 }

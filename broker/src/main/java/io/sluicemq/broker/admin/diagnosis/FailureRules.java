@@ -79,7 +79,7 @@ final class FailureRules {
     }
 
     private Remedy retry(QueueFlow deadLetters) {
-        return Remedies.retry(deadLetters, graph.sources(deadLetters));
+        return Remedies.retry(graph, deadLetters);
     }
 
     private String rejections() {
@@ -138,7 +138,8 @@ final class FailureRules {
             found.advise(repair());
         }
         if (recent.unroutable() > 0) {
-            return found.shows(Symptom.DISCARDED, DiagnosisFormat.rate(queue, recent.unroutable()) + " are discarded");
+            return found.shows(Symptom.DISCARDED,
+                    DiagnosisFormat.pluralRate(queue, recent.unroutable()) + " are discarded");
         }
         return letters.held()
                 ? found.shows(Symptom.ACCUMULATING)
@@ -164,8 +165,8 @@ final class FailureRules {
         }
         DiagnosisBuilder found = new DiagnosisBuilder(IncidentCause.REJECTIONS, rejections(), failing, repair());
         if (recent.discardedFailed() > 0) {
-            found.adviseFirst(Remedies.keepDeadLetters(queue));
-            found.shows(Symptom.DISCARDED, DiagnosisFormat.rate(queue, recent.discardedFailed())
+            found.adviseFirst(Remedies.keepDeadLetters(graph, queue));
+            found.shows(Symptom.DISCARDED, DiagnosisFormat.pluralRate(queue, recent.discardedFailed())
                     + " are discarded, because the queue has no dead-letter target");
         } else if (queue.deadLetters().failed() >= MIN_MESSAGES) {
             follow(found, graph.failureTargets(queue), "they", mostly);
@@ -188,7 +189,7 @@ final class FailureRules {
                 if (isLosing(end)) {
                     found.shows(Symptom.DISCARDED, end.name() + " discards dead letters at its limit or time to live");
                     found.adviseFirst(end.failures().discardedExpired() + end.failures().discardedOverflow() > 0
-                            ? Remedies.keepDeadLetters(end)
+                            ? Remedies.keepDeadLetters(graph, end)
                             : Remedies.raiseLimit(end, null));
                 }
                 found.advise(retry(end));
@@ -219,12 +220,16 @@ final class FailureRules {
             return null;
         }
         DiagnosisBuilder found = new DiagnosisBuilder(IncidentCause.REDELIVERY_LOOP, evidence, failing);
-        if (!queue.options().hasDeliveryLimit()) {
+        if (queue.deadLetters().released()) {
+            return found.advise(repair("Find out in the log of that consumer why it releases them, and repair it."
+                    + " A delivery limit does not help, because a release is no failed delivery."))
+                    .shows(Symptom.CIRCLING);
+        } else if (!queue.options().hasDeliveryLimit()) {
             // Without a target, the limit would discard the message.
             if (!queue.options().hasDeadLetterTarget(DeadLetterEvent.Reason.DELIVERY_LIMIT)) {
-                found.advise(Remedies.keepDeadLetters(queue));
+                found.advise(Remedies.keepDeadLetters(graph, queue));
             }
-            found.advise(Remedies.limitDeliveries(queue));
+            found.advise(Remedies.limitDeliveries(graph, queue));
         }
         return found.advise(repair()).shows(Symptom.CIRCLING);
     }
@@ -246,7 +251,8 @@ final class FailureRules {
         if (expiryIsFailure && recent.discardedExpired() > 0) {
             discards(found, recent.discardedExpired(), "they expire");
         } else if (expiryIsFailure && recent.expired() > 0) {
-            follow(found, graph.expiryTargets(queue), DiagnosisFormat.rate(queue, recent.expired()) + " expire and",
+            follow(found, graph.expiryTargets(queue),
+                    DiagnosisFormat.pluralRate(queue, recent.expired()) + " expire and",
                     queue.is(State.SAMPLED) && isMostOf(recent.expired()));
         }
         if (purpose == Purpose.STATE) {
@@ -255,20 +261,21 @@ final class FailureRules {
             discards(found, recent.discardedOverflow(), "the queue is at its length limit");
         } else if (recent.overflowed() > 0) {
             follow(found, graph.failureTargets(queue),
-                    DiagnosisFormat.rate(queue, recent.overflowed()) + " overflow and",
+                    DiagnosisFormat.pluralRate(queue, recent.overflowed()) + " overflow and",
                     queue.is(State.SAMPLED) && isMostOf(recent.overflowed()));
         }
         if (recent.dropped() > 0) {
             found.shows(Symptom.DISCARDED,
-                    DiagnosisFormat.rate(queue, recent.dropped()) + " are discarded by the policy "
+                    DiagnosisFormat.pluralRate(queue, recent.dropped()) + " are discarded by the policy "
                             + queue.limits().policy().name().toLowerCase(Locale.ROOT) + " of the full address");
         }
     }
 
     private void discards(DiagnosisBuilder found, long messages, String because) {
-        found.shows(Symptom.DISCARDED, DiagnosisFormat.rate(queue, messages) + " are discarded, because " + because);
+        found.shows(Symptom.DISCARDED,
+                DiagnosisFormat.pluralRate(queue, messages) + " are discarded, because " + because);
         if (!queue.options().hasDeadLetterTarget(DeadLetterEvent.Reason.MAX_LENGTH)) {
-            found.advise(Remedies.keepDeadLetters(queue));
+            found.advise(Remedies.keepDeadLetters(graph, queue));
         }
     }
 

@@ -69,6 +69,7 @@ final class FlowGraph {
     }
 
     private final HostTopology host;
+    private final boolean sharesSettings;
     private final List<QueueFlow> all;
     private final Map<String, QueueFlow> queues = new HashMap<>();
     private final Map<String, List<QueueFlow>> expiryEdges = new HashMap<>();
@@ -83,7 +84,9 @@ final class FlowGraph {
     private int routingWork;
 
     /** @param alternateSenders the producers of each key that has recently taken an alternate exchange */
-    FlowGraph(HostTopology host, List<QueueFlow> all, List<List<UnroutedProducerView>> alternateSenders) {
+    FlowGraph(HostTopology host, List<QueueFlow> all, List<List<UnroutedProducerView>> alternateSenders,
+            boolean sharesSettings) {
+        this.sharesSettings = sharesSettings;
         this.all = all;
         this.host = host;
         all.forEach(each -> queues.put(each.name(), each));
@@ -118,6 +121,15 @@ final class FlowGraph {
     @Nullable
     QueueFlow queue(String name) {
         return queues.get(name);
+    }
+
+    /** Returns whether the address settings also apply to other virtual hosts. */
+    boolean sharesSettings() {
+        return sharesSettings;
+    }
+
+    boolean appliesDeadLetterAddress(QueueFlow queue) {
+        return host.settings().appliesDeadLetterAddress(queue.spec());
     }
 
     Purpose purposeOf(QueueFlow queue) {
@@ -170,6 +182,18 @@ final class FlowGraph {
             }
         }
         return reached;
+    }
+
+    /** Returns the queues whose dead letters reach this one, directly or by waiting in delay queues. */
+    List<QueueFlow> origins(QueueFlow queue) {
+        Predicate<QueueFlow> isNew = distinctNames();
+        List<QueueFlow> reached = new ArrayList<>(sources(queue).stream().filter(isNew).toList());
+        for (int i = 0; i < Math.min(reached.size(), MAX_REACHED); i++) {
+            if (purposeOf(reached.get(i)) == Purpose.DELAY) {
+                sources(reached.get(i)).stream().filter(isNew).forEach(reached::add);
+            }
+        }
+        return reached.stream().filter(each -> purposeOf(each) != Purpose.DELAY).toList();
     }
 
     /** Returns the shortest way on which the queue's rejected messages return to it; empty if there is none. */

@@ -248,7 +248,7 @@ final class HostDiagnosis {
             failures.addSpills(waiting);
             if ((waiting.cause() == IncidentCause.STALLED_CONSUMER
                     || waiting.cause() == IncidentCause.TOO_FEW_CONSUMERS)
-                    && Remedies.preventDiscards(queue) instanceof Remedy first) {
+                    && Remedies.preventDiscards(graph, queue) instanceof Remedy first) {
                 waiting.adviseFirst(first);
             }
             withBlocks(queue, waiting).showsIf(harmful || accumulates(queue, waiting.cause()), Symptom.ACCUMULATING);
@@ -281,7 +281,8 @@ final class HostDiagnosis {
                     "publishes wait, because the queue or its user has reached its share of the disk");
         }
         if (queue.failures().refused() > 0) {
-            found.shows(Symptom.BLOCKED, DiagnosisFormat.rate(queue, queue.failures().refused()) + " are refused");
+            found.shows(Symptom.BLOCKED,
+                    DiagnosisFormat.pluralRate(queue, queue.failures().refused()) + " are refused");
         }
         if (dependents.get(queue.name()) instanceof List<QueueFlow> upstream) {
             upstream.forEach(each -> found.affects(each.name()));

@@ -1,17 +1,21 @@
 package io.sluicemq.broker.admin.diagnosis;
 
-import static io.sluicemq.broker.admin.diagnosis.DiagnosisFormat.argument;
-
 import io.sluicemq.api.diagnosis.Remedy;
 import io.sluicemq.api.diagnosis.Remedy.Action;
 import io.sluicemq.api.message.DeadLetterEvent;
 import io.sluicemq.api.topology.AddressOperations;
+import io.sluicemq.api.topology.PublishDestination;
+import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
 import io.sluicemq.base.CountFormat;
+import io.sluicemq.base.ShellCommand;
+import io.sluicemq.base.WildcardPattern;
+import io.sluicemq.broker.admin.diagnosis.FlowGraph.Purpose;
 import io.sluicemq.broker.observe.metrics.FailureLog.MissingRoute;
 import io.sluicemq.broker.queue.QueueFlow;
 import io.sluicemq.broker.queue.QueueFlow.Block;
 import io.sluicemq.broker.queue.QueueFlow.Consumers;
 import io.sluicemq.broker.queue.QueueFlow.Group;
+import io.sluicemq.broker.queue.QueueFlow.Head;
 import io.sluicemq.broker.queue.QueueFlow.Reader;
 import io.sluicemq.broker.queue.QueueFlow.State;
 import io.sluicemq.broker.resource.capacity.CapacityAccount;
@@ -39,13 +43,21 @@ final class Remedies {
         return new Remedy(action, queue.name(), detail, amount, text);
     }
 
-    private static String command(String verb, QueueFlow queue) {
-        return "`sluicemq " + verb + " " + argument(queue.name())
-                + (queue.virtualHost().equals("/") ? "" : " --vhost " + argument(queue.virtualHost())) + "`";
+    private static ShellCommand on(String verb, QueueFlow queue) {
+        return ShellCommand.of(verb, queue.name()).inVirtualHost(queue.virtualHost());
     }
 
-    private static String limit(String address, String settings) {
-        return "`sluicemq limit " + argument(address) + " " + settings + "`";
+    private static String command(String verb, QueueFlow queue) {
+        return "`" + on(verb, queue) + "`";
+    }
+
+    private static String limit(String address, String setting, Object value) {
+        return "`" + ShellCommand.of("limit", address, setting + "=" + value) + "`";
+    }
+
+    /** The command {@code limit} takes a pattern, which must match no other name. */
+    private static boolean isLiteral(String address) {
+        return !WildcardPattern.hasWildcardCharacter(address) && WildcardPattern.validate(address).isEmpty();
     }
 
     /** Includes the messages that the queue refuses or drops. */
@@ -74,10 +86,16 @@ final class Remedies {
                         : ""));
     }
 
+    /** Advises no restart that would delete the queue with its messages. */
     static Remedy restart(QueueFlow queue, Reader consumer, String consequence) {
-        return step(Action.RESTART_CONSUMER, queue, consumer.connection(), 0,
-                "Restart that consumer, or run `sluicemq close connection " + argument(consumer.connection()) + "`. "
-                        + consequence);
+        QueueSpec spec = queue.spec();
+        if (spec.exclusive()
+                || (queue.consumers().count() <= 1 && (spec.autoDelete() || spec.isNonDurableSubscription()))) {
+            return repair(queue, consumer, "Find out why that consumer does not read, acknowledge or commit, and let it"
+                    + " continue. Keep it connected, because the queue and its messages end with it.");
+        }
+        return step(Action.RESTART_CONSUMER, queue, consumer.connection(), 0, "Restart that consumer, or run `"
+                + ShellCommand.of("close connection", consumer.connection()) + "`. " + consequence);
     }
 
     static Remedy repair(QueueFlow queue, @Nullable Reader consumer, String text) {
@@ -119,7 +137,10 @@ final class Remedies {
     static Remedy raiseDispatchRate(QueueFlow queue) {
         long rate = (long) Math.ceil(Math.max(demand(queue), 2.0 * queue.consumers().dispatchRate()));
         return step(Action.RAISE_DISPATCH_RATE, queue, "", rate,
-                "Run " + limit(queue.name(), "max-dispatch-rate=" + rate) + ", or publish less.");
+                (isLiteral(queue.name())
+                        ? "Run " + limit(queue.name(), "max-dispatch-rate", rate)
+                        : "Raise max-dispatch-rate to " + rate + " for the pattern that sets it")
+                        + ", or publish less.");
     }
 
     /** Raises the limit at which the queue blocks, refuses or drops messages. */
@@ -131,7 +152,8 @@ final class Remedies {
             return new Remedy(Action.RAISE_LIMIT, block.address(), "virtual-host-limits", 0,
                     "Raise the virtual-host-limits of " + queue.virtualHost() + ".");
         } else if (block != null && block.limit() instanceof String limit) {
-            return raiseSetting(block.address(), limit.substring(0, limit.indexOf(' ')));
+            int space = limit.indexOf(' ');
+            return raiseSetting(block.address(), limit.substring(0, space), Long.parseLong(limit.substring(space + 1)));
         }
         AddressLimits limits = queue.limits();
         QueueOptions options = queue.options();
@@ -140,14 +162,24 @@ final class Remedies {
         } else if (queue.failures().dropped() == 0 && options.maxBodyBytes() != QueueOptions.NONE) {
             return raiseArgument(queue, "x-max-length-bytes");
         }
-        return raiseSetting(queue.name(), limits.policy() == AddressFullPolicy.PAGE
-                ? "page-limit-bytes"
-                : limits.maxMessages() != AddressLimits.NONE ? "max-size-messages" : "max-size-bytes");
+        return limits.policy() == AddressFullPolicy.PAGE
+                ? raiseSetting(queue.name(), "page-limit-bytes", limits.pageLimitBytes())
+                : raiseSize(queue);
     }
 
-    private static Remedy raiseSetting(String address, String setting) {
-        return new Remedy(Action.RAISE_LIMIT, address, setting, 0,
-                "Raise the limit with " + limit(address, setting + "=…") + ".");
+    private static Remedy raiseSize(QueueFlow queue) {
+        AddressLimits limits = queue.limits();
+        return limits.maxMessages() != AddressLimits.NONE
+                ? raiseSetting(queue.name(), "max-size-messages", limits.maxMessages())
+                : raiseSetting(queue.name(), "max-size-bytes", limits.maxBytes());
+    }
+
+    /** @param present {@link AddressLimits#NONE} if the limit is not the address's own */
+    private static Remedy raiseSetting(String address, String setting, long present) {
+        return new Remedy(Action.RAISE_LIMIT, address, setting, 0, present > 0 && isLiteral(address)
+                ? "Raise the limit, for example with "
+                        + limit(address, setting, 2 * Math.min(present, Long.MAX_VALUE / 2)) + "."
+                : "Raise the " + setting + " that applies to " + address + ".");
     }
 
     /** A policy cannot exceed a declared argument, which therefore needs a new queue. */
@@ -164,33 +196,66 @@ final class Remedies {
                 : step(Action.RAISE_LIMIT, queue, "expiration", 0, "Let the producers set a longer time to live.");
     }
 
-    static Remedy keepDeadLetters(QueueFlow queue) {
-        String target = queue.name() + ".dead";
-        return step(Action.KEEP_DEAD_LETTERS, queue, target, 0, "To keep such messages, run "
-                + limit(queue.name(), "dead-letter-address=" + argument(target)) + ".");
+    private static String deadLetterQueueOf(QueueFlow queue) {
+        return queue.name() + ".dead";
     }
 
-    static Remedy limitDeliveries(QueueFlow queue) {
+    /** Returns whether the command {@code limit} can give this queue, and no other, a dead-letter queue. */
+    private static boolean takesDeadLetterSettings(FlowGraph graph, QueueFlow queue) {
+        return isLiteral(queue.name()) && !queue.name().startsWith("amq.") && !queue.name().contains("{name}")
+                && PublishDestination.fits(deadLetterQueueOf(queue)) && graph.appliesDeadLetterAddress(queue);
+    }
+
+    private static String runLimit(FlowGraph graph, QueueFlow queue, String setting, Object value) {
+        return "run " + limit(queue.name(), setting, value)
+                + (graph.sharesSettings() ? ", which applies to this name in every virtual host." : ".");
+    }
+
+    static Remedy keepDeadLetters(FlowGraph graph, QueueFlow queue) {
+        String target = deadLetterQueueOf(queue);
+        return step(Action.KEEP_DEAD_LETTERS, queue, target, 0, "To keep such messages, "
+                + (takesDeadLetterSettings(graph, queue)
+                        ? runLimit(graph, queue, "dead-letter-address", target)
+                        : "give " + queue.name() + " a dead-letter-exchange with a policy."));
+    }
+
+    static Remedy limitDeliveries(FlowGraph graph, QueueFlow queue) {
         return step(Action.LIMIT_DELIVERIES, queue, "", DELIVERY_ATTEMPTS,
-                "To move a message aside after " + DELIVERY_ATTEMPTS + " failures, run "
-                        + limit(queue.name(), "max-delivery-attempts=" + DELIVERY_ATTEMPTS) + ".");
+                "To move a message aside after " + DELIVERY_ATTEMPTS + " failures, "
+                        + (takesDeadLetterSettings(graph, queue)
+                                ? runLimit(graph, queue, "max-delivery-attempts", DELIVERY_ATTEMPTS)
+                                : "let the consumer reject it then, once the queue has a dead-letter target."));
     }
 
     /** Advises batches if a source would overflow. A batch leaves half of the source to its producers. */
-    static Remedy retry(QueueFlow deadLetters, List<QueueFlow> sources) {
-        String text = command("browse", deadLetters)
-                + " shows the dead letters. Once they can be processed, return them with "
-                + command("retry", deadLetters) + ".";
+    static Remedy retry(FlowGraph graph, QueueFlow deadLetters) {
+        String text = command("browse", deadLetters) + " shows the dead letters. Once they can be processed, ";
+        Action action = Action.RETRY;
+        List<QueueFlow> sources = graph.sources(deadLetters);
+        ShellCommand command = on("retry", deadLetters);
+        // A retry would return them to the delay queue, from which they would expire again.
+        if (deadLetters.backlog().head() instanceof Head head && head.death() instanceof DeadLetterEvent death
+                && graph.queue(death.queue()) instanceof QueueFlow last && graph.purposeOf(last) == Purpose.DELAY) {
+            action = Action.MOVE;
+            sources = graph.origins(deadLetters);
+            if (sources.size() != 1) {
+                return step(action, deadLetters, "", 0,
+                        text + "return each with `sluicemq move` to the last queue in its x-death header.");
+            }
+            command = on("move", deadLetters).with("--to", sources.getFirst().name());
+        }
+        text += "return them with `";
         QueueFlow smallest = sources.stream().min(Comparator.comparingLong(Remedies::safeDepth)).orElse(null);
         if (smallest == null || deadLetters.depth() <= safeDepth(smallest) / 2) {
-            return step(Action.RETRY, deadLetters, "", 0, text);
+            return step(action, deadLetters, action == Action.MOVE ? sources.getFirst().name() : "", 0,
+                    text + command + "`.");
         }
         long batch = Math.max(1, safeDepth(smallest) / 2);
-        return step(Action.RETRY, deadLetters, smallest.name(), batch,
-                text + " Add `--count " + batch + "` and let each batch drain, because " + smallest.name()
-                        + (safeDepth(smallest) < evictionLimit(smallest)
-                                ? " lets a longer backlog expire."
-                                : " removes its oldest messages beyond " + evictionLimit(smallest) + "."));
+        return step(action, deadLetters, smallest.name(), batch, text + command.with("--count", Long.toString(batch))
+                + "`. Let each batch drain before the next, because " + smallest.name()
+                + (safeDepth(smallest) < evictionLimit(smallest)
+                        ? " lets a longer backlog expire."
+                        : " removes its oldest messages beyond " + evictionLimit(smallest) + "."));
     }
 
     /** Returns the depth up to which the queue neither evicts messages nor lets them expire before their delivery. */
@@ -206,19 +271,17 @@ final class Remedies {
      * Returns the step that keeps a queue from discarding messages while its consumers recover, or null if it discards
      * none. A restart returns deliveries that may have expired, or that exceed the limit.
      */
-    static @Nullable Remedy preventDiscards(QueueFlow queue) {
+    static @Nullable Remedy preventDiscards(FlowGraph graph, QueueFlow queue) {
         AddressFullPolicy policy = queue.limits().policy();
         if (policy == AddressFullPolicy.RING || policy == AddressFullPolicy.DROP) {
-            return queue.limits().maxMessages() != AddressLimits.NONE
-                    ? raiseSetting(queue.name(), "max-size-messages")
-                    : queue.limits().maxBytes() != AddressLimits.NONE
-                            ? raiseSetting(queue.name(), "max-size-bytes")
-                            : null;
+            return queue.limits().hasLimit() ? raiseSize(queue) : null;
         }
         boolean removes =
                 queue.options().messageTtlMillis() != QueueOptions.NONE || evictionLimit(queue) < Long.MAX_VALUE;
         return removes && !queue.options().hasDeadLetterTarget(DeadLetterEvent.Reason.MAX_LENGTH)
-                && !queue.options().hasDeadLetterTarget(DeadLetterEvent.Reason.EXPIRED) ? keepDeadLetters(queue) : null;
+                && !queue.options().hasDeadLetterTarget(DeadLetterEvent.Reason.EXPIRED)
+                        ? keepDeadLetters(graph, queue)
+                        : null;
     }
 
     /** Returns the depth beyond which a new message evicts the oldest. At any other limit, a retry waits or stops. */
@@ -233,7 +296,7 @@ final class Remedies {
 
     static Remedy createRoute(MissingRoute route) {
         return new Remedy(Action.CREATE_ROUTE, route.exchange(), route.key(), 0, route.exchange().isEmpty()
-                ? "Declare the queue " + argument(route.key()) + ", or correct the dead-letter routing key."
+                ? "Declare the queue " + ShellCommand.quote(route.key()) + ", or correct the dead-letter routing key."
                 : "Declare the exchange " + route.exchange()
                         + " if it is missing, and bind a queue to it with the key '"
                         + route.key() + "'.");

@@ -32,6 +32,7 @@ public final class FailureLog {
     private @Nullable String missingExchange;
     private String missingKey = "";
     private @Nullable String lastConsumer;
+    private boolean released;
 
     /** Counts a message that has left without being consumed, and has no dead-letter target. */
     public void onDiscarded(RemovalReason reason) {
@@ -41,6 +42,11 @@ public final class FailureLog {
     /** Records the consumer that has rejected or returned a message. */
     public void onFailed(String consumer) {
         lastConsumer = consumer;
+    }
+
+    /** @param failed whether the return counts against a delivery limit */
+    public void onReturned(boolean failed) {
+        released = !failed;
     }
 
     /** Counts the return of a message that has failed {@link #MANY_FAILURES} times and has no delivery limit. */
@@ -88,6 +94,11 @@ public final class FailureLog {
 
     public long poisoned() {
         return poisoned;
+    }
+
+    /** Returns whether the latest return of a message has not counted as a failed delivery. */
+    public boolean released() {
+        return released;
     }
 
     public List<Edge> edges() {

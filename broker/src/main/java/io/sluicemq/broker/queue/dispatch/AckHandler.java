@@ -92,6 +92,7 @@ public final class AckHandler {
         if (requeued) {
             if (failed ? entry.deliveryCount() >= LOOP_FAILURES : !consumer.hasEnded() && !consumer.isStopped()) {
                 queue.rates().countRetried();
+                queue.dequeue().failures().onReturned(failed);
                 blame(consumer);
             }
             if (failed && entry.deliveryCount() > FailureLog.MANY_FAILURES && !queue.options().hasDeliveryLimit()) {

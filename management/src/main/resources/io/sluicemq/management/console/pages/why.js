@@ -51,7 +51,7 @@ export function incidentPanels(/** @type {Partial<Omit<WhyReport, 'omitted'>>} *
     ];
 }
 
-/** Returns one list item of advice for each queue that holds the address's messages. */
+/** Describes each queue that holds the address's messages. Only the verdict knows whether to start or restart a consumer. */
 function unblockAdvice(/** @type {AddressInfo} */ address) {
     const holders = address.queues.filter(each => depth(each) > 0).sort((a, b) => depth(b) - depth(a));
     if (holders.length === 0) {
@@ -72,7 +72,7 @@ function queueAdvice(/** @type {QueueUsage} */ queue) {
     }
     if (queue.consumers.length === 0) {
         return [' has no consumer for its ' + f.plural(depth(queue), 'message') + (queue.subscription
-            ? '. Start the subscriber.' : '. Start a consumer.')];
+            ? '. Start the subscriber.' : '.')];
     }
     const first = [...queue.consumers].sort((a, b) =>
         Number(b.slow) - Number(a.slow) || b.messages_unacknowledged - a.messages_unacknowledged)[0];
@@ -80,7 +80,7 @@ function queueAdvice(/** @type {QueueUsage} */ queue) {
     if (first.acknowledged_per_second === 0 && first.messages_unacknowledged > 0) {
         return [': ', ...consumer, ' is stalled. It holds ' + f.plural(first.messages_unacknowledged, 'message')
             + ' and is not acknowledging' + (first.slow ? '; it exceeds the slow-consumer thresholds' : '')
-            + '. Close its connection to requeue them.'];
+            + '.'];
     }
     const rate = queue.consumers.reduce((sum, each) => sum + each.acknowledged_per_second, 0);
     return [': its ' + f.plural(queue.consumers.length, 'consumer') + ' acknowledge' + (queue.consumers.length === 1 ? 's ' : ' ')

@@ -115,8 +115,12 @@ final class AdviceFollower {
         List<Remedy> remedies = first.isAtQueue()
                 ? verdict.explain(first).reason().remedies()
                 : Scenario.unrouted(verdict, first).map(Verdict.UnroutedKey::remedy).toList();
-        remedies.stream().filter(each -> each.action() != Remedy.Action.RETRY).forEach(this::apply);
-        remedies.stream().filter(each -> each.action() == Remedy.Action.RETRY).forEach(this::apply);
+        remedies.stream().filter(each -> !returnsMessages(each)).forEach(this::apply);
+        remedies.stream().filter(AdviceFollower::returnsMessages).forEach(this::apply);
+    }
+
+    private static boolean returnsMessages(Remedy remedy) {
+        return remedy.action() == Remedy.Action.RETRY || remedy.action() == Remedy.Action.MOVE;
     }
 
     private List<ScenarioConsumer> consumersOf(Remedy remedy) {
@@ -158,7 +162,7 @@ final class AdviceFollower {
             case LIMIT_DELIVERIES ->
                 scenario.set(target, AddressConfigKeys.MAX_DELIVERY_ATTEMPTS, (int) remedy.amount());
             case CREATE_ROUTE -> createRoute(target, remedy.detail());
-            case RETRY -> retry(remedy);
+            case RETRY, MOVE -> retry(remedy);
             case REPAIR_LINK -> scenario.links.values().stream().filter(each -> each.queue.equals(target))
                     .forEach(ScenarioConsumer::restart);
             case REPAIR_JOURNAL, ADD_DISK_SPACE -> throw new AssertionError("no scenario has a disk fault: " + remedy);
@@ -169,7 +173,9 @@ final class AdviceFollower {
 
     private void retry(Remedy remedy) {
         scenario.run(30);
-        MessageAction retry = MessageAction.of(MessageAction.Kind.RETRY);
+        MessageAction retry = remedy.action() == Remedy.Action.MOVE
+                ? MessageAction.toQueue(MessageAction.Kind.MOVE, remedy.detail())
+                : MessageAction.of(MessageAction.Kind.RETRY);
         if (remedy.amount() == 0) {
             apply(remedy.target(), retry);
             return;

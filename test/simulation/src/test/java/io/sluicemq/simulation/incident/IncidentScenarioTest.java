@@ -172,6 +172,18 @@ class IncidentScenarioTest {
     }
 
     @Test
+    void shouldReturnDeadLettersPastTheDelayQueueThatTheyHaveLeftLast() {
+        s.queue("parked");
+        s.queue("wait", TTL, 2000, DLX, "", DLX_KEY, "parked");
+        s.queue("orders", DLX, "", DLX_KEY, "wait");
+        s.producer("shop", "", "orders").rate(2);
+        s.consumer("packer", "orders").rejects(0.5);
+        s.run(40);
+        s.expect("orders", IncidentCause.REJECTIONS).mentions("`sluicemq move parked --to orders`").omits("retry");
+        assertThat(s.followAdvice()).isOne();
+    }
+
+    @Test
     void shouldQuoteANameInACommand() {
         s.queue("a'; rm b");
         s.producer("shop", "", "a'; rm b");

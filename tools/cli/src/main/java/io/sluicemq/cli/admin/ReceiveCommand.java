@@ -102,7 +102,8 @@ public final class ReceiveCommand extends AmqpConsumerCommand {
 
     private void reportEmpty(HttpApiClient api) {
         err().println(TerminalEscaper.escape(isPaused(api)
-                ? queue + " is paused; run '" + ShellCommand.of("resume", queue).inVirtualHost(api.virtualHost()) + "' to resume delivery"
+                ? queue + " is paused; run '" + ShellCommand.of("resume", queue).inVirtualHost(api.virtualHost())
+                        + "' to resume delivery"
                 : "No messages available in " + queue + "."));
     }
 

@@ -196,7 +196,8 @@ public final class SendCommand extends BrokerCommand {
                 : unrouted + " of " + UnitFormat.count(sent, "message") + " unroutable"
                         + (usesDefaultExchange() && isMissing(api)
                                 ? ": no queue '" + key + "' in virtual host '" + api.virtualHost()
-                                        + "'; create it with '" + ShellCommand.of("declare queue", key).inVirtualHost(api.virtualHost()) + "'"
+                                        + "'; create it with '"
+                                        + ShellCommand.of("declare queue", key).inVirtualHost(api.virtualHost()) + "'"
                                 : "")));
         return unrouted == 0 ? 0 : BrokerConnectionOptions.EXIT_FAILED;
     }
