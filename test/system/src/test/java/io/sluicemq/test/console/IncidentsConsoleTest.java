@@ -111,7 +111,7 @@ class IncidentsConsoleTest {
         click("Queues");
         see("All queues");
         click("invoices");
-        see("typical of a poison message");
+        see("has returned messages", "sluicemq limit invoices max-delivery-attempts=5");
         screenshot("poison");
         click("Edit dead-lettering…");
         submit("dialog", "max-delivery-attempts", "3", "dead-letter-address", "invoices.dead");
