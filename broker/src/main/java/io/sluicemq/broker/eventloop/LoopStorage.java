@@ -1,7 +1,5 @@
 package io.sluicemq.broker.eventloop;
 
-import io.sluicemq.api.BrokerError;
-import io.sluicemq.api.Completion;
 import io.sluicemq.api.producer.WaitReason;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
@@ -16,7 +14,6 @@ import io.sluicemq.broker.resource.memory.LoopMemoryTracker;
 import io.sluicemq.broker.resource.memory.ResourceAlarmMonitor;
 import io.sluicemq.store.JournalState;
 import java.util.function.Function;
-import org.jspecify.annotations.Nullable;
 
 /** One event loop's access to the journal: its writer, its backpressure, and the reaction to the journal's state. */
 @LoopOwned
@@ -95,15 +92,12 @@ public final class LoopStorage {
         return reserve;
     }
 
-    /** Runs {@code task} when this loop's changes so far are durable. */
+    /**
+     * Runs {@code task} when this loop's changes so far are durable. There is no error to report: a failed journal syncs
+     * nothing more and keeps the records that it refuses buffered, so the task of a change that is not durable never runs.
+     */
     public void whenDurable(Runnable task) {
-        // The journal releases the initial count.
-        journal.awaitAll(new Completion(loop) {
-            @Override
-            protected void complete(@Nullable BrokerError error) {
-                task.run();
-            }
-        });
+        journal.awaitAll(task);
     }
 
     /** Runs {@code task} when the records that this loop has appended precede whatever any loop appends next. */

@@ -80,7 +80,7 @@ public final class BrokerJournal implements JournalListener {
     private List<Runnable> beforeFlush = new ArrayList<>();
     /** Topology changes and link records waiting for capacity. */
     private final ArrayDeque<EncodedRecord> pending = new ArrayDeque<>();
-    private final ArrayDeque<Completion> barriers = new ArrayDeque<>();
+    private final ArrayDeque<Runnable> barriers = new ArrayDeque<>();
     /** Reads over the in-flight limit. The completion of an earlier read starts them. */
     private ReleaseBatch removed = new ReleaseBatch();
     private ReleaseBatch alreadyRemoved = new ReleaseBatch();
@@ -441,13 +441,13 @@ public final class BrokerJournal implements JournalListener {
         return completion.loop() == loop ? completion : () -> completion.succeed(loop);
     }
 
-    /** Fulfils an existing obligation when all of this loop's changes so far are durable. */
-    public void awaitAll(Completion completion) {
+    /** Runs {@code task} when all of this loop's changes so far are durable, and never if the journal fails first. */
+    public void awaitAll(Runnable task) {
         confirming = true;
         if (!flush()) {
-            barriers.add(completion);
+            barriers.add(task);
         } else {
-            awaitPosition(journal.end() - 1, asAction(completion));
+            awaitPosition(journal.end() - 1, task);
         }
     }
 
@@ -804,7 +804,7 @@ public final class BrokerJournal implements JournalListener {
             return;
         }
         while (!barriers.isEmpty()) {
-            awaitPosition(journal.end() - 1, asAction(barriers.poll()));
+            awaitPosition(journal.end() - 1, barriers.poll());
         }
         listener.onCapacity();
     }

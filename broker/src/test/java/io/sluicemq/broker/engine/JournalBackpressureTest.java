@@ -6,8 +6,11 @@ import static io.sluicemq.broker.engine.TestBroker.persistent;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.sluicemq.api.BrokerError;
+import io.sluicemq.api.consumer.Delivery;
 import io.sluicemq.api.consumer.Delivery.Outcome;
 import io.sluicemq.api.session.BrokerSession;
+import io.sluicemq.api.topology.TopologyOperations;
+import io.sluicemq.api.topology.TopologyOperations.BindingSpec;
 import io.sluicemq.api.topology.TopologyOperations.QueueStatus;
 import io.sluicemq.broker.engine.TestBroker.RecordingCallback;
 import io.sluicemq.broker.engine.TestBroker.TestClient;
@@ -17,6 +20,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.SplittableRandom;
+import java.util.function.Supplier;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
@@ -279,5 +283,35 @@ class JournalBackpressureTest {
         assertThat(taker.consumes("t", 0).texts()).containsExactly("m");
         TestClient after = broker.crashAndReopen().connect(0);
         assertThat(after.consumes("q", 0).texts()).startsWith("kept").doesNotContain("later");
+    }
+
+    /** The first operation meets the failing sync, and the journal refuses the records of the others. */
+    @ParameterizedTest
+    @ValueSource(ints = {0, 1, 2, 3, 4})
+    void shouldReportNoChangeAsDoneAfterADiskFailure(int first) {
+        producer.declaresDurable("q", Map.of("x-dead-letter-exchange", "amq.direct", "x-dead-letter-strategy",
+                "at-least-once"));
+        List.of("purged", "deleted").forEach(queue -> producer.declaresDurable(queue, Map.of()));
+        List.of("q", "q", "purged").forEach(queue -> producer.publishesConfirmed(persistent(queue, "m")).result());
+        List<Delivery> deliveries = List.of(producer.gets("q"), producer.gets("q"));
+        TopologyOperations topology = producer.client.topology();
+        List<Supplier<RecordingCallback<?>>> operations = List.of(
+                () -> producer.settles(deliveries.getFirst(), Outcome.ACCEPTED),
+                () -> producer.settles(deliveries.getLast(), Outcome.REJECTED),
+                () -> producer.<Void>asks(
+                        reply -> topology.bind(new BindingSpec("amq.fanout", "q", false, "", Map.of()), reply)),
+                () -> producer.<Long>asks(reply -> topology.purgeQueue("purged", reply)),
+                () -> producer.<Long>asks(reply -> topology.deleteQueue("deleted", false, false, reply)));
+        broker.disk.failSync(1);
+
+        List<RecordingCallback<?>> responses = new ArrayList<>();
+        for (int i = 0; i < operations.size(); i++) {
+            responses.add(operations.get((first + i) % operations.size()).get());
+            assertThat(broker.log().state().kind()).isEqualTo(JournalState.Kind.FAILED);
+        }
+        broker.advanceMillis(100);
+
+        assertThat(responses).noneMatch(each -> each.done && each.error == null);
+        assertThat(broker.retainedRecords()).isEqualTo(3);
     }
 }
