@@ -407,9 +407,14 @@ public final class AdmissionController {
 
     /** Rejects a request that has reserved its capacity, but cannot be stored. */
     public void abandon(AdmissionRequest request, BrokerError error) {
+        releaseCapacity(request);
+        reject(request, error);
+    }
+
+    /** Releases the capacity of a request in the line, whose next test then begins with the first condition. */
+    public void releaseCapacity(AdmissionRequest request) {
         request.release(loop, null);
         request.setStage(Stage.WAITING);
-        reject(request, error);
     }
 
     /** Removes and returns the requests with this key, without completing them. */

@@ -208,6 +208,9 @@ public abstract class AdmissionRequest {
     /** Called once when the request enters the line, with the account for which it or a predecessor waits, or null. */
     protected void onBlocked(@Nullable CapacityAccount full) {}
 
+    /** Called whenever the request, without a predecessor, begins to wait for the account. {@link #reserve} ends that. */
+    protected void onAwaitCapacity(CapacityAccount full) {}
+
     /**
      * See {@link AdmissionController#watchPredecessors}. The request may leave the line during the call.
      *

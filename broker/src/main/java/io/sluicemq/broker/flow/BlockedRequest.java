@@ -100,6 +100,7 @@ public final class BlockedRequest implements CapacityRequest.Requester {
                 scheduleTimeout();
             }
             case CAPACITY -> {
+                request.onAwaitCapacity(account());
                 if (granted && ++unusableGrants % MAX_UNUSABLE_GRANTS == 0) {
                     backOff();
                 } else {

@@ -544,6 +544,10 @@ public final class Queue implements MessageContainer {
         parts.overflow().awaitCapacity(bodyBytes, waiter);
     }
 
+    public void cancelAwaitCapacity(Runnable waiter) {
+        parts.overflow().cancelAwaitCapacity(waiter);
+    }
+
     /** Cancels a {@link #promise}. */
     public void withdraw(List<CommittedMessage> messages) {
         parts.loop().assertCurrent();

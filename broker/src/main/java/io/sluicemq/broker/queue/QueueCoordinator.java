@@ -426,6 +426,7 @@ public final class QueueCoordinator extends QueueState {
         account().close();
         purge(true);
         dequeue().notifyIfEmpty();
+        overflow().onLengthChanged();
         pager.trimUnacked();
         expiry.stop();
         store().stop();

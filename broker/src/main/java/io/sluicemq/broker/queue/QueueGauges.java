@@ -213,6 +213,6 @@ public final class QueueGauges implements MessageContainer.Usage {
 
     /** Returns the chain of queues for which the next dead letter waits, or null. */
     public @Nullable String describeDeadLetterWait() {
-        return queue.alarm().deadLetterWait() instanceof DeadLetterWait wait ? wait.describe(queue.facade()) : null;
+        return queue.alarm().growthWait() instanceof DeadLetterWait wait ? wait.describe(queue.facade()) : null;
     }
 }

@@ -452,6 +452,20 @@ class DelayedExchangeTest {
     }
 
     @Test
+    void shouldBypassAQueueThatReachesItsLengthLimitWhileMessagesWaitForALimit() {
+        limitVirtualHost(6);
+        bindCopies(1);
+        client.declaresDurable("short", Map.of("x-max-length", 2, "x-overflow", "reject-publish"));
+        bind("x", "short", false, "all");
+        List<String> texts = publishNumbers("all", 6);
+        broker.advanceMillis(100);
+
+        assertThat(takeAll("copy0")).containsExactlyElementsOf(texts);
+        assertThat(client.depth("short")).isEqualTo(2);
+        assertEachReceives(List.of("short"), texts, () -> {});
+    }
+
+    @Test
     void shouldBypassAFullQueueAfterWaitingForALimit() {
         limitVirtualHost(6);
         limit("copy0", 1, AddressFullPolicy.BLOCK);

@@ -295,7 +295,7 @@ final class AccountInvariantChecker {
     private boolean deadLettersWaitForJournal() {
         Map<String, Long> deadLetterCount = null;
         for (Queue queue : view.queues()) {
-            if (view.deadLettersBlocked(queue) && queue.alarm().deadLetterWait() == null) {
+            if (view.deadLettersBlocked(queue) && queue.alarm().growthWait() == null) {
                 deadLetterCount = deadLetterCount == null ? deadLetterCount() : deadLetterCount;
                 if (!deadLetterCount.containsKey(deadLetterProducer(queue))) {
                     return true;
@@ -320,7 +320,7 @@ final class AccountInvariantChecker {
             backlog += queue.gauges().deadLetterBacklog();
             QueueModel model = ledger.queue(queue.name());
             InvariantViolationError.unless(model == null || queue.gauges().ready() <= model.maxReady
-                    || queue.alarm().isCongested() && queue.alarm().deadLetterWait() != null,
+                    || queue.alarm().isCongested() && queue.alarm().growthWait() != null,
                     "%s has %d ready messages, limit is %d",
                     queue, queue.gauges().ready(), model == null ? 0 : model.maxReady);
             long[] credit = view.credit(account);

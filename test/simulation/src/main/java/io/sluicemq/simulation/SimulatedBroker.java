@@ -260,7 +260,7 @@ public final class SimulatedBroker {
     }
 
     private long waitingDeadLetters() {
-        return new EngineInspector(engine).queues().stream().filter(each -> each.alarm().deadLetterWait() != null)
+        return new EngineInspector(engine).queues().stream().filter(each -> each.alarm().growthWait() != null)
                 .mapToLong(each -> each.account().usedMessages()).sum();
     }
 

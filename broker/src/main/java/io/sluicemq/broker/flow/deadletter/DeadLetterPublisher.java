@@ -10,6 +10,8 @@ import io.sluicemq.api.message.DeadLetterEvent;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.message.RejectionDetails;
 import io.sluicemq.api.message.RemovalReason;
+import io.sluicemq.api.producer.BlockedReason;
+import io.sluicemq.api.producer.UncooperativeProducerAction;
 import io.sluicemq.api.topology.QueueKind;
 import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
 import io.sluicemq.base.Loop;
@@ -23,6 +25,7 @@ import io.sluicemq.broker.eventloop.RoutingResult;
 import io.sluicemq.broker.flow.AdmissionController;
 import io.sluicemq.broker.flow.AdmissionRequest;
 import io.sluicemq.broker.flow.CapacityOverdraft;
+import io.sluicemq.broker.flow.Condition;
 import io.sluicemq.broker.flow.MessageAdmissionRequest;
 import io.sluicemq.broker.flow.MulticastAccounts;
 import io.sluicemq.broker.flow.RoutingView;
@@ -32,6 +35,8 @@ import io.sluicemq.broker.observe.metrics.LoopMetrics;
 import io.sluicemq.broker.queue.Queue;
 import io.sluicemq.broker.queue.context.DeadLetterSink;
 import io.sluicemq.broker.resource.capacity.CapacityAccount;
+import io.sluicemq.broker.resource.container.DeadLetterWait;
+import io.sluicemq.broker.resource.container.DeadLetterWait.Cause;
 import io.sluicemq.broker.resource.memory.LoopMemoryTracker;
 import io.sluicemq.broker.settings.AddressFullPolicy;
 import java.util.ArrayDeque;
@@ -39,7 +44,6 @@ import java.util.Arrays;
 import java.util.IdentityHashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.Objects;
 import java.util.Set;
 import java.util.function.BiPredicate;
 import java.util.function.IntConsumer;
@@ -59,6 +63,7 @@ public final class DeadLetterPublisher {
     private static final int MAX_UNCHARGED = 64;
 
     private static final ConnectionIdentity DELAYED_EXCHANGE = ConnectionIdentity.named("the delayed exchange");
+    private static final String LENGTH_LIMITS = "the length limits of its targets";
     private static final boolean[] NOT_ADMITTED = {};
 
     /** An admitted message waiting for journal capacity. */
@@ -142,7 +147,10 @@ public final class DeadLetterPublisher {
 
             @Override
             public @Nullable String heldCause() {
-                return router.heldCause(queue);
+                return router.heldCause(queue) instanceof String cause
+                        ? cause
+                        : queue.alarm().waits().stream().filter(each -> each.cause() == Cause.LENGTH_LIMIT).findFirst()
+                                .map(DeadLetterWait::describeTarget).orElse(null);
             }
 
             @Override
@@ -277,12 +285,14 @@ public final class DeadLetterPublisher {
         removeSource(source, source.charged());
     }
 
-    private final class DeadLetterRequest extends MessageAdmissionRequest {
+    private final class DeadLetterRequest extends MessageAdmissionRequest implements DeadLetterWait.Waiter {
 
         private final SourceMessage source;
         /** Null unless it is a due message of a delayed exchange. */
         private final @Nullable DueGrowth due;
         private @Nullable List<QueueProxy> promised;
+        /** Null unless it has given up its promises to wait, and must obtain them again once it has capacity. */
+        private @Nullable LengthPromises renewal;
         private boolean[] reserved = NOT_ADMITTED;
         private boolean uncharged;
         private boolean replaced;
@@ -320,10 +330,60 @@ public final class DeadLetterPublisher {
 
         @Override
         protected @Nullable CapacityAccount reserve(Loop here, CapacityAccount.@Nullable Grant pool) {
+            source.queue().alarm().endWaits(this);
             if (due != null) {
                 due.onAttempt();
             }
             return super.reserve(here, pool);
+        }
+
+        /** The messages that fill a shared account are taken to be in the targets. */
+        @Override
+        protected void onAwaitCapacity(CapacityAccount full) {
+            List<DeadLetterWait> waits = Arrays.stream(targets()).map(QueueProxy::queue)
+                    .filter(each -> full.kind() != CapacityAccount.Kind.QUEUE || each.account() == full)
+                    .map(each -> new DeadLetterWait(this, each, Cause.ADDRESS_LIMIT)).toList();
+            source.queue().alarm().addWaits(waits);
+            waits.forEach(each -> each.notifyCycle(source.queue()));
+        }
+
+        @Override
+        public void onCycleClosed() {
+            throw new IllegalStateException("an address limit does not give way");
+        }
+
+        @Override
+        protected @Nullable BlockedReason blockingAlarm() {
+            return renewal != null && renewal.isWaiting()
+                    ? new BlockedReason("", host.name(), LENGTH_LIMITS, UncooperativeProducerAction.PAUSE)
+                    : null;
+        }
+
+        @Override
+        protected @Nullable String pendingWork(Condition condition) {
+            return condition == Condition.LENGTH_PROMISE && renewal != null ? LENGTH_LIMITS : null;
+        }
+
+        @Override
+        protected void startWork(Condition condition, Runnable done) {
+            List<QueueProxy> limited = LengthPromises.limitedOf(List.of(targets()));
+            Runnable onPromised = () -> {
+                promised = limited;
+                renewal = null;
+                done.run();
+            };
+            storage.loop().execute(() -> requireNonNull(renewal).request(message(), limited,
+                    !source.bypassesFullTargets(), onPromised, full -> onLengthLimit(full, done)));
+        }
+
+        private void onLengthLimit(QueueProxy full, Runnable done) {
+            if (source.bypassesFullTargets()) {
+                bypassed = full.queue().account();
+                admission.abandon(this, new BrokerError.Unavailable(LENGTH_LIMITS));
+            } else {
+                admission.releaseCapacity(this);
+                done.run();
+            }
         }
 
         /** A shared account does not drop a due message, because the message itself may be what fills it. */
@@ -359,12 +419,19 @@ public final class DeadLetterPublisher {
         @Override
         protected void onBlocked(@Nullable CapacityAccount account) {
             wasBlocked = true;
+            if (promised != null && !promised.isEmpty()) {
+                LengthPromises.withdraw(storage.loop(), message(), promised);
+                promised = List.of();
+                renewal = new LengthPromises(source.queue(), () -> admission.restart(this));
+            }
             if (!uncharged) {
                 countBlockedBytes();
             }
             state(source.queue()).blockedCount++;
             recheckSourceGate();
-            tryFreeCapacity(Objects.requireNonNull(account)); // no alarm blocks a dead letter
+            if (account != null) {
+                tryFreeCapacity(account);
+            }
         }
 
         /** A shared account may be full of the very messages being dead-lettered, so uncharge them. */
@@ -440,7 +507,7 @@ public final class DeadLetterPublisher {
         private void withdrawFromDropped() {
             if (promised != null && targets().length < routed().length) {
                 Set<QueueProxy> kept = Set.of(targets());
-                HeldDeadLetters.withdraw(storage.loop(), message(),
+                LengthPromises.withdraw(storage.loop(), message(),
                         promised.stream().filter(each -> !kept.contains(each)).toList());
                 promised = promised.stream().filter(kept::contains).toList();
             }
@@ -491,7 +558,7 @@ public final class DeadLetterPublisher {
 
         /** Ends the request and returns its source for another attempt. */
         private SourceMessage abandon() {
-            HeldDeadLetters.withdraw(storage.loop(), message(), requireNonNull(promised));
+            LengthPromises.withdraw(storage.loop(), message(), requireNonNull(promised));
             SourceMessage kept = uncharged ? source.uncharged() : source;
             end();
             return kept;

@@ -297,7 +297,7 @@ final class DeadLetterRouter {
 
     private void submitWithinLengthLimits(
             SourceMessage source, RoutingTable<QueueProxy> table, Message deadLetter, List<QueueProxy> targets) {
-        List<QueueProxy> limited = targets.stream().filter(each -> each.queue().options().rejectsOverflow()).toList();
+        List<QueueProxy> limited = LengthPromises.limitedOf(targets);
         for (QueueProxy target : limited) {
             long maxBytes = target.queue().options().maxBodyBytes();
             // An overdue queue takes a message that the target refuses to promise.

@@ -154,7 +154,7 @@ final class GrowthAdmission {
     }
 
     /** Reserves no capacity: the dead letter is routed again afterwards, and then does so itself. */
-    private final class GrowthRequest extends AdmissionRequest {
+    private final class GrowthRequest extends AdmissionRequest implements DeadLetterWait.Waiter {
 
         private final Queue source;
         private final List<QueueProxy> route;
@@ -179,7 +179,7 @@ final class GrowthAdmission {
                     return blockedBy(wait.describe(source));
                 }
             }
-            source.alarm().deadLetterWait(null);
+            source.alarm().endWaits(this);
             if (!journaled || !isJournalShort()) {
                 return null;
             }
@@ -191,9 +191,12 @@ final class GrowthAdmission {
             if (!(causeIn(target.queue(), persistent) instanceof Cause cause)) {
                 return null;
             }
-            DeadLetterWait wait = new DeadLetterWait(target.queue(), cause);
-            source.alarm().deadLetterWait(wait); // first, so that the last queue to join a cycle sees all of it
-            if (wait.closesCycle(source) && !isAtCeiling(target.queue(), cause)) {
+            DeadLetterWait wait = new DeadLetterWait(this, target.queue(), cause);
+            source.alarm().endWaits(this);
+            source.alarm().addWaits(List.of(wait));
+            if (isAtCeiling(target.queue(), cause)) {
+                wait.notifyCycle(source);
+            } else if (wait.closesCycle(source)) {
                 return null;
             }
             memory.alarms().onNextChange(retryAll);
@@ -202,6 +205,11 @@ final class GrowthAdmission {
                 target.run(source.loop(), () -> target.queue().afterCongestion(waiter));
             }
             return wait;
+        }
+
+        @Override
+        public void onCycleClosed() {
+            source.loop().execute(() -> admission.restart(this));
         }
 
         private BlockedReason blockedBy(String limit) {
@@ -218,7 +226,7 @@ final class GrowthAdmission {
 
         @Override
         protected void onAdmitted() {
-            source.alarm().deadLetterWait(null);
+            source.alarm().endWaits(this);
             routeWatchers.accept(-1);
             if (waiting.remove(source, this)) {
                 source.loop().execute(() -> resume.accept(source));

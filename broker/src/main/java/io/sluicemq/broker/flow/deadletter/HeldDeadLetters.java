@@ -1,13 +1,11 @@
 package io.sluicemq.broker.flow.deadletter;
 
 import io.sluicemq.api.message.Message;
-import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.broker.eventloop.LoopTasks;
 import io.sluicemq.broker.eventloop.QueueProxy;
 import io.sluicemq.broker.flow.RoutingView;
 import io.sluicemq.broker.queue.Queue;
-import io.sluicemq.broker.queue.entry.PromisedMessage;
 import io.sluicemq.broker.resource.memory.LoopMemoryTracker;
 import io.sluicemq.broker.routing.RoutingTable;
 import io.sluicemq.broker.routing.matching.SlicedEvaluation;
@@ -19,9 +17,6 @@ import org.jspecify.annotations.Nullable;
  * One queue's dead letters that cannot be submitted for admission yet. An undeliverable one is retried when the routes
  * or address settings change. One whose target is at its length limit delays those behind it until the target reports
  * capacity. They are stored messages that still count against their queue, and no part of a line (decision 0505).
- *
- * <p>A queue does not wait for a target that waits for it in turn, because both would stop delivering. Its dead letter
- * then exceeds the target's length limit, as a requeued message may.
  */
 @LoopOwned
 final class HeldDeadLetters {
@@ -34,6 +29,7 @@ final class HeldDeadLetters {
     private final LoopTasks tasks;
     private final LoopMemoryTracker memory;
     private final DeadLetterRouter router;
+    private final LengthPromises promises;
     private final ArrayDeque<SourceMessage> undeliverable = new ArrayDeque<>();
     private final ArrayDeque<SourceMessage> waiting = new ArrayDeque<>();
     /** The table with which the undeliverable messages were routed; null to force a retry. */
@@ -44,20 +40,8 @@ final class HeldDeadLetters {
     private @Nullable String cause;
     /** The evaluations and requests for promises that the first message waits for. */
     private int pendingSteps;
-    private boolean targetFull;
     private boolean draining;
     private boolean closed;
-
-    /** Equal for one source and target, so that the target keeps one waiter however often the source retries. */
-    private record CapacityWaiter(HeldDeadLetters source, Loop targetLoop) implements Runnable {
-        @Override
-        public void run() {
-            targetLoop.send(source.tasks.loop(), () -> {
-                source.endWaitForTarget();
-                source.drain();
-            });
-        }
-    }
 
     HeldDeadLetters(
             Queue queue, RoutingView host, RoutingTable<QueueProxy> table, LoopTasks tasks, LoopMemoryTracker memory,
@@ -68,6 +52,7 @@ final class HeldDeadLetters {
         this.tasks = tasks;
         this.memory = memory;
         this.router = router;
+        this.promises = new LengthPromises(queue, this::drain);
     }
 
     int size() {
@@ -81,7 +66,7 @@ final class HeldDeadLetters {
     /** Returns null unless a dead letter waits for a route or for a length limit. */
     @Nullable
     String cause() {
-        return targetFull || !undeliverable.isEmpty() ? cause : null;
+        return promises.isWaiting() || !undeliverable.isEmpty() ? cause : null;
     }
 
     void onHeld(String latest) {
@@ -144,16 +129,11 @@ final class HeldDeadLetters {
     private boolean hasNext() {
         if (table != host.table()) {
             table = host.table();
-            endWaitForTarget();
+            promises.endWait();
             undeliverable.reversed().forEach(waiting::addFirst);
             undeliverable.clear();
         }
-        return !targetFull && !waiting.isEmpty();
-    }
-
-    private void endWaitForTarget() {
-        targetFull = false;
-        queue.alarm().endLengthLimitWait();
+        return !promises.isWaiting() && !waiting.isEmpty();
     }
 
     /** Runs {@code submit} after the selectors of the targets have been evaluated. Later dead letters wait. */
@@ -175,54 +155,14 @@ final class HeldDeadLetters {
     void promise(SourceMessage source, Message message, List<QueueProxy> targets, Runnable submit) {
         waiting.addFirst(charge(source, 1));
         pendingSteps++;
-        promiseNext(message, targets, 0, source.bypassesFullTargets(), submit);
-    }
-
-    private void promiseNext(Message message, List<QueueProxy> targets, int index, boolean bypasses, Runnable submit) {
-        if (index == targets.size()) {
-            submitFirst(submit);
-            return;
-        }
-        QueueProxy target = targets.get(index);
-        Loop targetLoop = target.home().loop();
-        Runnable onPromised = () -> promiseNext(message, targets, index + 1, bypasses, submit);
-        Runnable request = () -> {
-            if (target.queue().promise(List.of(new PromisedMessage(message))) == null) {
-                targetLoop.send(tasks.loop(), onPromised);
-                return;
+        promises.request(message, targets, !source.bypassesFullTargets(), () -> submitFirst(submit), full -> {
+            if (source.bypassesFullTargets()) {
+                waiting.addFirst(waiting.removeFirst().withFull(full));
+            } else {
+                onHeld("queue '" + full.queue().name() + "' is at its length limit");
             }
-            if (!bypasses) {
-                target.queue().awaitCapacity(message.bodyBytes(), new CapacityWaiter(this, targetLoop));
-            }
-            targetLoop.send(tasks.loop(), () -> {
-                if (!bypasses && !queue.alarm().tryAwaitLengthLimit(target.queue().alarm())) {
-                    target.run(tasks.loop(), () -> {
-                        target.queue().promiseBeyondLimit(List.of(new PromisedMessage(message)));
-                        targetLoop.send(tasks.loop(), onPromised);
-                    });
-                    return;
-                }
-                withdraw(tasks.loop(), message, targets.subList(0, index));
-                if (bypasses) {
-                    waiting.addFirst(waiting.removeFirst().withFull(target));
-                } else {
-                    onHeld("queue '" + target.queue().name() + "' is at its length limit");
-                    targetFull = true;
-                }
-                pendingSteps--;
-                drain();
-            });
-        };
-        if (index > 0 && targetLoop == tasks.loop()) {
-            targetLoop.execute(request); // a direct call would recurse once per target
-        } else {
-            target.run(tasks.loop(), request);
-        }
-    }
-
-    static void withdraw(Loop here, Message message, List<QueueProxy> targets) {
-        for (QueueProxy target : targets) {
-            target.run(here, () -> target.queue().withdraw(List.of(new PromisedMessage(message))));
-        }
+            pendingSteps--;
+            drain();
+        });
     }
 }

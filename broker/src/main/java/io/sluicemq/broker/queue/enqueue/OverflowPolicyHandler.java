@@ -134,12 +134,23 @@ public final class OverflowPolicyHandler {
         onLengthChanged();
     }
 
-    /** Runs {@code waiter} once when the length limit, which has just rejected a message of this size, admits it. */
+    /** Runs {@code waiter} once in a later task, when the length limit admits this size or the queue is deleted. */
     public void awaitCapacity(int bodyBytes, Runnable waiter) {
+        addWaiter(bodyBytes, waiter);
+        onLengthChanged(); // the length may have changed since the rejection
+    }
+
+    private void addWaiter(int bodyBytes, Runnable waiter) {
         if (capacityWaiters == null) {
             capacityWaiters = new LinkedHashMap<>();
         }
         capacityWaiters.put(waiter, bodyBytes);
+    }
+
+    public void cancelAwaitCapacity(Runnable waiter) {
+        if (capacityWaiters != null) {
+            capacityWaiters.remove(waiter);
+        }
     }
 
     public void onLengthChanged() {
@@ -154,10 +165,10 @@ public final class OverflowPolicyHandler {
         Map<Runnable, Integer> waiters = requireNonNull(capacityWaiters);
         capacityWaiters = null;
         waiters.forEach((waiter, bodyBytes) -> {
-            if (rejection(1, bodyBytes) == null) {
+            if (queue.isRemoved() || rejection(1, bodyBytes) == null) {
                 waiter.run();
             } else {
-                awaitCapacity(bodyBytes, waiter);
+                addWaiter(bodyBytes, waiter);
             }
         });
     }

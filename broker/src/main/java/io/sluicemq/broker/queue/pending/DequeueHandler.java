@@ -168,7 +168,7 @@ public final class DequeueHandler {
 
     private boolean isBlockedForLong() {
         return deadLetterBacklog.awaitsAddress()
-                || queue.alarm().deadLetterWait() instanceof DeadLetterWait wait
+                || queue.alarm().growthWait() instanceof DeadLetterWait wait
                         && wait.cause() != DeadLetterWait.Cause.CONGESTION;
     }
 

@@ -7,40 +7,89 @@ import java.util.List;
 import java.util.Set;
 import java.util.stream.Collectors;
 
-/** The queue for which the dead letters of another queue wait. The waits of several queues form a chain. */
-public record DeadLetterWait(MessageContainer target, Cause cause) {
+/**
+ * An edge of the wait graph: the dead letters of a queue wait for the queue {@code target}. A queue publishes an edge in
+ * its {@link QueueAlarmState} before it follows those of others, so the last queue to close a cycle always sees it.
+ *
+ * <p>In a cycle, a length limit always gives way, and a share or congestion does so up to the user's ceiling. An address
+ * limit never does; a cycle of those alone moves by uncharging its blocked messages.
+ */
+public record DeadLetterWait(Waiter waiter, MessageContainer target, Cause cause) {
 
-    private static final int MAX_CHAIN = 256;
+    private static final int MAX_QUEUES = 256;
     private static final int NAMED_AT_EACH_END = 4;
 
+    /** The owner of a wait. */
+    public interface Waiter {
+        /** Tests the wait again in a later task, because it may now be part of a cycle. Called on any loop. */
+        void onCycleClosed();
+    }
+
     public enum Cause {
+        LENGTH_LIMIT("is at its length limit"),
         DISK("has reached its share of the disk"),
         MEMORY("has reached its share of memory"),
-        CONGESTION("has not passed on its own dead letters yet");
+        CONGESTION("has not passed on its own dead letters yet"),
+        ADDRESS_LIMIT("is behind a full address");
 
         private final String predicate;
 
         Cause(String predicate) {
             this.predicate = predicate;
         }
+
+        boolean limitsGrowth() {
+            return this != LENGTH_LIMIT && this != ADDRESS_LIMIT;
+        }
+
+        private boolean givesWayBefore(Cause other) {
+            return this == LENGTH_LIMIT || limitsGrowth() && other == ADDRESS_LIMIT;
+        }
     }
 
-    /** Returns this wait and those that follow it, up to the first repetition. May be called on any loop. */
+    /** Returns whether the source may be waiting for itself. Waits that are too many to follow count as a cycle. */
+    public boolean closesCycle(MessageContainer source) {
+        return !followCycle(source).isEmpty();
+    }
+
+    /** Call for a wait that does not give way. If it closes a cycle, the waits that give way sooner are tested again. */
+    public void notifyCycle(MessageContainer source) {
+        followCycle(source).stream().filter(each -> each.cause.givesWayBefore(cause))
+                .forEach(each -> each.waiter.onCycleClosed());
+    }
+
+    /** Returns this wait and all that follow from it, or none unless it {@link #closesCycle}. */
+    private List<DeadLetterWait> followCycle(MessageContainer source) {
+        List<DeadLetterWait> reached = new ArrayList<>(List.of(this));
+        Set<MessageContainer> followed = Collections.newSetFromMap(new IdentityHashMap<>());
+        boolean cycle = false;
+        for (int i = 0; i < reached.size() && followed.size() < MAX_QUEUES; i++) {
+            MessageContainer next = reached.get(i).target;
+            List<DeadLetterWait> waits = next.alarm().waits();
+            if (next == source) {
+                cycle = true;
+            } else if (!waits.isEmpty() && followed.add(next)) {
+                reached.addAll(waits);
+            }
+        }
+        return cycle || followed.size() == MAX_QUEUES ? reached : List.of();
+    }
+
+    /** Returns this wait and the waits for growth that follow it, up to the first repetition. May be called on any loop. */
     private List<DeadLetterWait> chain(MessageContainer source) {
         List<DeadLetterWait> chain = new ArrayList<>();
         Set<MessageContainer> seen = Collections.newSetFromMap(new IdentityHashMap<>());
         seen.add(source);
-        for (DeadLetterWait next = this; next != null && chain.size() < MAX_CHAIN;) {
+        for (DeadLetterWait next = this; next != null && chain.size() < MAX_QUEUES;) {
             chain.add(next);
-            next = seen.add(next.target) ? next.target.alarm().deadLetterWait() : null;
+            next = seen.add(next.target) ? next.target.alarm().growthWait() : null;
         }
         return chain;
     }
 
-    /** Returns whether the source may be waiting for itself. A chain that is too long to follow counts as a cycle. */
-    public boolean closesCycle(MessageContainer source) {
-        List<DeadLetterWait> chain = chain(source);
-        return chain.getLast().target == source || chain.size() == MAX_CHAIN;
+    /** Returns a clause, such as {@code queue 'b' is at its length limit}. */
+    public String describeTarget() {
+        return "queue " + nameOf(target) + " " + cause.predicate;
     }
 
     /** Returns a clause, such as {@code dead letters wait along 'a' -> 'b', which has reached its share of the disk}. */

@@ -1,8 +1,8 @@
 package io.sluicemq.broker.resource.container;
 
 import io.sluicemq.base.SnapshotRef;
-import java.util.HashSet;
-import java.util.Set;
+import java.util.List;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -11,11 +11,9 @@ import org.jspecify.annotations.Nullable;
  */
 public final class QueueAlarmState {
 
-    private record State(
-            boolean exceedsShare, boolean congested, @Nullable DeadLetterWait deadLetterWait,
-            @Nullable QueueAlarmState fullTarget) {}
+    private record State(boolean exceedsShare, boolean congested, List<DeadLetterWait> waits) {}
 
-    private static final State CLEAR = new State(false, false, null, null);
+    private static final State CLEAR = new State(false, false, List.of());
 
     private final SnapshotRef<State> state = new SnapshotRef<>(CLEAR);
 
@@ -25,7 +23,7 @@ public final class QueueAlarmState {
     }
 
     public void blocksProducers(boolean exceedsShare) {
-        state.publish(new State(exceedsShare, isCongested(), deadLetterWait(), state.get().fullTarget));
+        state.publish(new State(exceedsShare, isCongested(), waits()));
     }
 
     /** Returns whether the queue has so many pending dead letters that those of other queues must wait. */
@@ -34,45 +32,35 @@ public final class QueueAlarmState {
     }
 
     public void congested(boolean congested) {
-        state.publish(new State(blocksProducers(), congested, deadLetterWait(), state.get().fullTarget));
+        state.publish(new State(blocksProducers(), congested, waits()));
     }
 
-    /** Returns null unless the queue's next dead letter waits for another queue. */
-    public @Nullable DeadLetterWait deadLetterWait() {
-        return state.get().deadLetterWait;
+    /** Returns the queue's edges in the wait graph. Its dead letters can wait for several queues at once. */
+    public List<DeadLetterWait> waits() {
+        return state.get().waits;
     }
 
-    public void deadLetterWait(@Nullable DeadLetterWait wait) {
-        if (wait != deadLetterWait()) {
-            state.publish(new State(blocksProducers(), isCongested(), wait, state.get().fullTarget));
+    /** Returns null unless the queue's next dead letter waits for a share or for congestion. */
+    public @Nullable DeadLetterWait growthWait() {
+        for (DeadLetterWait wait : waits()) {
+            if (wait.cause().limitsGrowth()) {
+                return wait;
+            }
+        }
+        return null;
+    }
+
+    public void addWaits(List<DeadLetterWait> added) {
+        publish(Stream.concat(waits().stream(), added.stream()));
+    }
+
+    public void endWaits(DeadLetterWait.Waiter waiter) {
+        if (!waits().isEmpty()) {
+            publish(waits().stream().filter(each -> each.waiter() != waiter));
         }
     }
 
-    /**
-     * Records that the queue's next dead letter waits for the length limit of {@code target}. Returns false and records
-     * nothing if that queue waits for this one in turn. The last queue to close a cycle always sees it, because each
-     * publishes its wait before it reads the others.
-     */
-    public boolean tryAwaitLengthLimit(QueueAlarmState target) {
-        fullTarget(target);
-        Set<QueueAlarmState> visited = new HashSet<>();
-        QueueAlarmState next = target;
-        while (next != null && next != this && visited.add(next)) {
-            next = next.state.get().fullTarget;
-        }
-        if (next == this) {
-            fullTarget(null);
-        }
-        return next != this;
-    }
-
-    public void endLengthLimitWait() {
-        fullTarget(null);
-    }
-
-    private void fullTarget(@Nullable QueueAlarmState target) {
-        if (target != state.get().fullTarget) {
-            state.publish(new State(blocksProducers(), isCongested(), deadLetterWait(), target));
-        }
+    private void publish(Stream<DeadLetterWait> waits) {
+        state.publish(new State(blocksProducers(), isCongested(), waits.toList()));
     }
 }

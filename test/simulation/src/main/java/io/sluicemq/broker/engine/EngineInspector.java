@@ -88,7 +88,7 @@ public final class EngineInspector {
 
     /** Whether dead-lettering from the queue waits for a share, or for address or journal capacity. */
     public boolean deadLettersBlocked(Queue queue) {
-        return queue.alarm().deadLetterWait() != null || host() != null
+        return queue.alarm().growthWait() != null || host() != null
                 && host().queueHost(queue.loop().index()).deadLettersFor(queue).hasBlockedDeadLetters();
     }
 

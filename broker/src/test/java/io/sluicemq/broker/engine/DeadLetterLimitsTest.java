@@ -1,0 +1,205 @@
+package io.sluicemq.broker.engine;
+
+import static io.sluicemq.broker.engine.JournaledTestBroker.persistent;
+import static io.sluicemq.broker.settings.AddressConfigKeys.ADDRESS_FULL_POLICY;
+import static io.sluicemq.broker.settings.AddressConfigKeys.MAX_SIZE_MESSAGES;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.sluicemq.api.consumer.Delivery;
+import io.sluicemq.api.consumer.Delivery.Outcome;
+import io.sluicemq.broker.engine.TestBroker.TestClient;
+import io.sluicemq.broker.queue.Queue;
+import io.sluicemq.broker.settings.AddressFullPolicy;
+import io.sluicemq.broker.settings.AddressRule;
+import io.sluicemq.broker.settings.AddressSettings;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.params.provider.ValueSource;
+
+/** At-least-once dead letters that meet length limits together with address limits or shares. */
+class DeadLetterLimitsTest {
+
+    private static final Map<String, Object> ONE_PLACE = Map.of("x-max-length", 1, "x-overflow", "reject-publish");
+
+    private JournaledTestBroker broker;
+    private TestClient client;
+
+    enum Limit {
+        LENGTH, ADDRESS, SHARE, SHARE_AT_CEILING
+    }
+
+    private void start(int loops, String... addressesOfOneMessage) {
+        broker = JournaledTestBroker.open(new JournaledTestBroker.Setup(loops).withAddressSettings(new AddressSettings(
+                Stream.of(addressesOfOneMessage).map(each -> AddressRule.of(each).with(MAX_SIZE_MESSAGES, 1L)
+                        .with(ADDRESS_FULL_POLICY, AddressFullPolicy.BLOCK))
+                        .toList())));
+        client = broker.connect(0);
+    }
+
+    private void declare(String queue, String exchange, String key, Map<String, Object> limit) {
+        Map<String, Object> arguments = new HashMap<>(limit);
+        arguments.putAll(Map.of("x-dead-letter-exchange", exchange, "x-dead-letter-routing-key", key,
+                "x-dead-letter-strategy", "at-least-once"));
+        client.declaresDurable(queue, arguments);
+    }
+
+    private void publish(String queue, String text) {
+        client.publishesConfirmed(persistent(queue, text)).result();
+    }
+
+    private void reject(String queue, String... texts) {
+        for (String text : texts) {
+            publish(queue, text);
+            client.settles(client.gets(queue), Outcome.REJECTED).result();
+        }
+    }
+
+    private List<String> takeAll(String queue) {
+        List<String> texts = new ArrayList<>();
+        for (Delivery next = client.gets(queue); next != null; next = client.gets(queue)) {
+            texts.add(TestBroker.text(next));
+            client.settles(next, Outcome.ACCEPTED).result();
+        }
+        return texts;
+    }
+
+    private void delete(String queue) {
+        client.<Long>asks(reply -> client.client.topology().deleteQueue(queue, false, false, reply)).result();
+    }
+
+    private int pending(String queue) {
+        return broker.queue(queue).gauges().pendingDeadLetters();
+    }
+
+    private void assertNothingIsLeft() {
+        assertThat(broker.queues()).allMatch(queue -> queue.account().usedBytes() == 0);
+        assertThat(broker.retainedRecords()).isZero();
+        broker.queues().map(Queue::name).toList().forEach(this::delete); // a recovered queue keeps its empty index
+        assertThat(broker.messageBytes()).isZero();
+    }
+
+    // ---- cycles
+
+    /** Brings the queue to its limit, and returns a delivery whose rejection does not change that. */
+    private Delivery fill(String queue, Limit limit) {
+        publish(queue, "from " + queue);
+        Delivery delivery = client.gets(queue);
+        if (limit != Limit.ADDRESS) {
+            publish(queue, "stays");
+        }
+        return delivery;
+    }
+
+    private void keepAtShare(String queue, Limit limit) {
+        if (limit == Limit.SHARE || limit == Limit.SHARE_AT_CEILING) {
+            broker.queue(queue).disk().limit(true, limit == Limit.SHARE_AT_CEILING);
+        }
+    }
+
+    @ParameterizedTest
+    @CsvSource({"LENGTH, LENGTH", "LENGTH, ADDRESS", "ADDRESS, LENGTH", "LENGTH, SHARE", "SHARE, LENGTH",
+            "LENGTH, SHARE_AT_CEILING", "SHARE_AT_CEILING, LENGTH", "ADDRESS, SHARE", "SHARE, ADDRESS"})
+    void shouldBreakACycleWhicheverWaitClosesIt(Limit ofA, Limit ofB) {
+        start(1, Stream.of("a", "b").filter(each -> (each.equals("a") ? ofA : ofB) == Limit.ADDRESS)
+                .toArray(String[]::new));
+        declare("a", "", "b", ofA == Limit.LENGTH ? ONE_PLACE : Map.of());
+        declare("b", "", "a", ofB == Limit.LENGTH ? ONE_PLACE : Map.of());
+        Delivery fromA = fill("a", ofA);
+        Delivery fromB = fill("b", ofB);
+        broker.pauseDisk(); // a sample of the disk would lift the shares
+
+        client.does(() -> {
+            keepAtShare("a", ofA);
+            keepAtShare("b", ofB);
+            fromA.settle(Outcome.REJECTED);
+        });
+        assertThat(pending("a")).isOne();
+        client.does(() -> fromB.settle(Outcome.REJECTED));
+
+        assertThat(pending("a") + pending("b")).isLessThan(2);
+    }
+
+    @Test
+    void shouldKeepALengthLimitWhoseQueueWaitsOutsideACycle() {
+        start(2, "c");
+        declare("a", "", "b", Map.of());
+        declare("b", "", "c", ONE_PLACE);
+        client.declaresDurable("c", Map.of());
+        reject("b", "first", "second");
+        publish("b", "stays");
+
+        reject("a", "third");
+
+        assertThat(client.depth("b")).isOne();
+        assertThat(pending("a")).isOne();
+    }
+
+    // ---- a full address beside a length limit
+
+    /** The dead letters 1 to 3 of "q" go to "short" and to "slow", and wait for the full address. */
+    private void blockAtAnAddress(int loops, String address) {
+        start(loops, address);
+        declare("q", "amq.fanout", "", Map.of());
+        client.declaresDurable("slow", Map.of());
+        client.declaresDurable("short", ONE_PLACE);
+        client.binds("amq.fanout", "slow");
+        reject("q", "0");
+        client.binds("amq.fanout", "short");
+        reject("q", "1", "2", "3");
+        assertThat(pending("q")).isEqualTo(3);
+    }
+
+    @ParameterizedTest
+    @CsvSource({"1, slow, false", "3, slow, false", "3, amq.fanout, false", "3, slow, true"})
+    void shouldLeaveAnEmptyQueueOpenWhileAnotherAddressIsFull(int loops, String address, boolean crash) {
+        blockAtAnAddress(loops, address);
+        if (crash) {
+            broker = broker.crashAndReopen();
+            client = broker.connect(0);
+        }
+
+        publish("short", "own");
+
+        assertThat(takeAll("slow")).containsExactly("0");
+        assertThat(client.depth("short")).isOne();
+        assertThat(broker.loops.get(broker.queue("q").loop().index()).call(broker.queue("q").gauges()::describe))
+                .endsWith("queue 'short' is at its length limit");
+        List<String> inShort = new ArrayList<>();
+        List<String> inSlow = new ArrayList<>();
+        for (int round = 0; round < 4; round++) {
+            inShort.addAll(takeAll("short"));
+            inSlow.addAll(takeAll("slow"));
+        }
+        assertThat(inShort).containsExactly("own", "1", "2", "3");
+        assertThat(inSlow).containsExactly("1", "2", "3");
+        assertNothingIsLeft();
+    }
+
+    @ParameterizedTest
+    @ValueSource(ints = {1, 3})
+    void shouldLeaveTheAddressOpenWhileTheOtherTargetIsAtItsLengthLimit(int loops) {
+        blockAtAnAddress(loops, "slow");
+        publish("short", "own");
+        takeAll("slow");
+
+        publish("slow", "own");
+
+        delete("short");
+        assertThat(takeAll("slow")).containsExactly("own", "1", "2", "3");
+        assertNothingIsLeft();
+    }
+
+    @Test
+    void shouldAdmitADeadLetterBeforeTheProducersOfItsAddress() {
+        blockAtAnAddress(3, "slow");
+        client.publishesConfirmed(persistent("slow", "own"));
+
+        assertThat(takeAll("slow")).containsExactly("0", "1", "own");
+    }
+}
