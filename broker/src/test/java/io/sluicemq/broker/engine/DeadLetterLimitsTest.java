@@ -104,7 +104,7 @@ class DeadLetterLimitsTest {
 
     @ParameterizedTest
     @CsvSource({"LENGTH, LENGTH", "LENGTH, ADDRESS", "ADDRESS, LENGTH", "LENGTH, SHARE", "SHARE, LENGTH",
-            "LENGTH, SHARE_AT_CEILING", "SHARE_AT_CEILING, LENGTH", "ADDRESS, SHARE", "SHARE, ADDRESS"})
+        "LENGTH, SHARE_AT_CEILING", "SHARE_AT_CEILING, LENGTH", "ADDRESS, SHARE", "SHARE, ADDRESS"})
     void shouldBreakACycleWhicheverWaitClosesIt(Limit ofA, Limit ofB) {
         start(1, Stream.of("a", "b").filter(each -> (each.equals("a") ? ofA : ofB) == Limit.ADDRESS)
                 .toArray(String[]::new));

@@ -91,9 +91,10 @@ class RetryLoopTest {
     }
 
     @ParameterizedTest
-    @CsvSource({"length, 20, false", "length length, 20, false", "length length, 20, true", "length length length, 20, false",
-            "length length, 2000, false", "length address, 20, false", "length address, 2000, true",
-            "length exchange, 20, false", "address length, 20, false", "length address+length, 20, true"})
+    @CsvSource({"length, 20, false", "length length, 20, false", "length length, 20, true",
+        "length length length, 20, false",
+        "length length, 2000, false", "length address, 20, false", "length address, 2000, true",
+        "length exchange, 20, false", "address length, 20, false", "length address+length, 20, true"})
     void shouldStopProducersDuringAnOutageAndDeliverEveryMessageAfterIt(String limits, int prefetch, boolean crash) {
         List<String> queues = List.of(limits.split(" "));
         declareLoop(queues);

@@ -1,9 +1,13 @@
 package io.sluicemq.simulation.link;
 
+import static io.sluicemq.broker.settings.AddressConfigKeys.ADDRESS_FULL_POLICY;
+import static io.sluicemq.broker.settings.AddressConfigKeys.MAX_SIZE_MESSAGES;
 import static io.sluicemq.simulation.SimulationProfile.oneOf;
 
 import io.sluicemq.base.WildcardPattern;
 import io.sluicemq.broker.routing.Divert;
+import io.sluicemq.broker.settings.AddressFullPolicy;
+import io.sluicemq.broker.settings.AddressRule;
 import io.sluicemq.simulation.SimulatedMessageFormat;
 import java.util.ArrayList;
 import java.util.HashMap;
@@ -20,16 +24,25 @@ import java.util.stream.IntStream;
  * producers publish to the fanout exchange {@link #ENTRY}.
  *
  * @param entries the indexes of the queues that are bound to {@link #ENTRY}
+ * @param limits the limits of addresses
  * @param messages how many messages a producer publishes, unless the broker blocks it
  */
-record RandomTopology(Shape shape, List<Node> queues, List<Integer> entries, List<Divert> diverts, int messages,
-        int bodyBytes) {
+record RandomTopology(Shape shape, List<Node> queues, List<Integer> entries, List<Divert> diverts,
+        List<AddressRule> limits, int messages, int bodyBytes) {
+
+    RandomTopology(Shape shape, List<Node> queues, List<Integer> entries, List<Divert> diverts, int messages,
+            int bodyBytes) {
+        this(shape, queues, entries, diverts, List.of(), messages, bodyBytes);
+    }
 
     static final String ENTRY = "entry";
 
     private static final int MAX_DEAD_LETTERS = 10_000;
 
-    /** Consecutive seeds cover all shapes. */
+    /** The shapes of consecutive seeds. */
+    private static final List<Shape> ROTATION = List.of(Shape.SUBSCRIBERS, Shape.DOUBLING, Shape.GRAPH, Shape.MIXED,
+            Shape.SUBSCRIBERS, Shape.DOUBLING, Shape.GRAPH, Shape.RETRY);
+
     enum Shape {
         /** Many subscribers with a time to live and one dead-letter queue, or one each. */
         SUBSCRIBERS,
@@ -38,14 +51,16 @@ record RandomTopology(Shape shape, List<Node> queues, List<Integer> entries, Lis
         /** Random edges and cycles between queues that keep no message, and queues that keep all. */
         GRAPH,
         /** Also rejections, delivery limits, other overflow policies, last values, diverts and links. */
-        MIXED
+        MIXED,
+        /** A work queue whose messages return through retry queues at least once, with limits of every kind. */
+        RETRY
     }
 
     /** @param targets the indexes of the queues that receive its dead letters; empty if it keeps its messages */
     record Node(String name, Map<String, Object> arguments, List<Integer> targets) {}
 
     static RandomTopology of(long seed, RandomGenerator random, int capacityBytes) {
-        Shape shape = Shape.values()[Math.floorMod(seed, Shape.values().length)];
+        Shape shape = ROTATION.get(Math.floorMod(seed, ROTATION.size()));
         List<Node> queues = new ArrayList<>();
         int bodyBytes = oneOf(random, 300, 1000, 3000, 9000);
         switch (shape) {
@@ -78,6 +93,9 @@ record RandomTopology(Shape shape, List<Node> queues, List<Integer> entries, Lis
                         2L * capacityBytes / bodyBytes / Math.max(1, one.copies()));
                 return new RandomTopology(shape, queues, one.entries, List.of(), messages, bodyBytes);
             }
+            case RETRY -> {
+                return retryLoop(random, capacityBytes);
+            }
             default -> {
                 int count = random.nextInt(4, 16);
                 for (int i = 0; i < count; i++) {
@@ -94,13 +112,42 @@ record RandomTopology(Shape shape, List<Node> queues, List<Integer> entries, Lis
         }
     }
 
+    /** Has enough messages to stop the deliveries of a queue, and too few to reach the ceiling of their user. */
+    private static RandomTopology retryLoop(RandomGenerator random, int capacityBytes) {
+        List<Node> queues = new ArrayList<>();
+        List<AddressRule> limits = new ArrayList<>();
+        int count = random.nextInt(2, 5);
+        int withLengthLimit = random.nextInt(count);
+        // A cycle of address limits alone can deadlock if one is that of an exchange (see the known limitations).
+        boolean everyAddress = random.nextInt(4) == 0;
+        for (int i = 0; i < count; i++) {
+            Map<String, Object> arguments = new HashMap<>(Map.of("x-dead-letter-strategy", "at-least-once"));
+            if (i > 0) {
+                arguments.put("x-message-ttl", oneOf(random, 0, 5));
+            }
+            if (i == withLengthLimit || random.nextInt(3) == 0) {
+                arguments.putAll(Map.of("x-max-length", oneOf(random, 20, 100), "x-overflow", "reject-publish"));
+            }
+            add(queues, "r.", arguments, List.of((i + 1) % count));
+            if (everyAddress || i != withLengthLimit && random.nextInt(4) > 0) {
+                limits.add(AddressRule
+                        .of(everyAddress || random.nextBoolean() ? "r." + i : "xr." + (i + count - 1) % count)
+                        .with(MAX_SIZE_MESSAGES, (long) oneOf(random, 5, 200))
+                        .with(ADDRESS_FULL_POLICY, AddressFullPolicy.BLOCK));
+            }
+        }
+        return new RandomTopology(Shape.RETRY, queues, List.of(0), List.of(), limits, capacityBytes / 1500, 100);
+    }
+
     private static Map<String, Object> mixedArguments(RandomGenerator random) {
-        return switch (random.nextInt(8)) {
+        return switch (random.nextInt(9)) {
             case 0, 1 -> Map.of("x-message-ttl", oneOf(random, 0, 20, 1000));
             case 2, 3 -> Map.of("x-max-length", oneOf(random, 0, 1, 100));
             case 4 -> Map.of("x-max-length", oneOf(random, 0, 10), "x-overflow", "reject-publish-dlx");
             case 5 -> Map.of("x-last-value-key", SimulatedMessageFormat.KEY, "x-message-ttl", 5);
             case 6 -> Map.of("x-message-ttl", 10, "x-dead-letter-strategy", "at-least-once");
+            case 7 -> Map.of("x-max-length", oneOf(random, 1, 10), "x-overflow", "reject-publish",
+                    "x-dead-letter-strategy", "at-least-once");
             default -> Map.of("x-delivery-limit", 1);
         };
     }
@@ -122,7 +169,7 @@ record RandomTopology(Shape shape, List<Node> queues, List<Integer> entries, Lis
         return random.ints(random.nextInt(1, 5), 0, bound).distinct().boxed().toList();
     }
 
-    /** Returns how many copies of one message end in queues that keep them. Not for {@link Shape#MIXED}. */
+    /** Returns how many copies of one message end in queues that keep them. Not for shapes with rejections. */
     long copies() {
         return count(queue -> queue.targets.isEmpty());
     }

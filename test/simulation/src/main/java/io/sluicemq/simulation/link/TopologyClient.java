@@ -25,6 +25,7 @@ final class TopologyClient extends SimulatedSession {
     private final Producer producer;
     private int unconfirmed;
     private int requests;
+    private int pendingGets;
     private boolean alarmed;
 
     TopologyClient(SimulatedNode node, String virtualHost) {
@@ -54,6 +55,10 @@ final class TopologyClient extends SimulatedSession {
 
     int unconfirmed() {
         return unconfirmed;
+    }
+
+    int pendingGets() {
+        return pendingGets;
     }
 
     /** Whether it is connected, and all its requests except publishes have been answered. */
@@ -125,13 +130,18 @@ final class TopologyClient extends SimulatedSession {
 
     /** Settles the first message, if there is one. The request waits while the queue has stopped its deliveries. */
     void take(String queue, Delivery.Outcome outcome, Runnable taken) {
+        pendingGets++;
         loop.execute(() -> session.consumers().get(queue, false, Callback.of(delivery -> {
+            pendingGets--;
             if (delivery != null) {
                 SimulatedBodies.verify(session, delivery.message());
                 taken.run();
                 delivery.releaseMessage();
                 delivery.settle(outcome);
             }
-        }, error -> InvariantViolationError.unless(error instanceof BrokerError.NotFound, "a get failed: %s", error))));
+        }, error -> {
+            pendingGets--;
+            InvariantViolationError.unless(error instanceof BrokerError.NotFound, "a get failed: %s", error);
+        })));
     }
 }

@@ -124,7 +124,9 @@ public final class TopologySimulation extends SimulatedBrokers {
         try {
             simulation.start();
             simulation.fill(steps);
-            if (simulation.topology.shape() != Shape.MIXED) {
+            if (simulation.topology.shape() == Shape.RETRY) {
+                simulation.drainRetryLoop();
+            } else if (simulation.topology.shape() != Shape.MIXED) {
                 simulation.drain();
             }
             simulation.deleteQueues();
@@ -180,7 +182,8 @@ public final class TopologySimulation extends SimulatedBrokers {
         awaitResponses();
         for (Site site : sites) {
             site.declared = true;
-            site.node.setLimits(AddressSettings.NONE.withRouting(new RoutingRules(topology.diverts(), List.of())));
+            site.node.setLimits(new AddressSettings(topology.limits())
+                    .withRouting(new RoutingRules(topology.diverts(), List.of())));
             startLinks(site.node);
             topology.entries().forEach(i -> site.user.bind(RandomTopology.ENTRY, topology.queues().get(i).name()));
             for (Node queue : topology.queues()) {
@@ -235,7 +238,9 @@ public final class TopologySimulation extends SimulatedBrokers {
         long crashAt = persistent && random.nextInt(3) == 0 ? random.nextLong(steps) : -1;
         for (long i = 0; i < steps; i++) {
             TopologyClient user = sites.getFirst().user;
-            while (published < topology.messages() && user.unconfirmed() < MAX_UNCONFIRMED) {
+            // A refused message does not count in a retry loop, whose producer keeps trying.
+            while ((topology.shape() == Shape.RETRY ? confirmed : published) < topology.messages()
+                    && user.unconfirmed() < MAX_UNCONFIRMED) {
                 long id = ++published;
                 boolean direct = topology.shape() == Shape.MIXED && random.nextBoolean();
                 user.publish(direct ? "" : RandomTopology.ENTRY, pick(topology.queues()).name(), id,
@@ -245,6 +250,8 @@ public final class TopologySimulation extends SimulatedBrokers {
                 pick(sites).user.take(pick(topology.queues()).name(),
                         pick(List.of(Outcome.REJECTED, Outcome.REJECTED, Outcome.REQUEUED, Outcome.ACCEPTED)),
                         () -> {});
+            } else if (topology.shape() == Shape.RETRY) {
+                takeWork(Outcome.REJECTED, () -> {});
             }
             if (i == crashAt) {
                 nodes.getFirst().crash();
@@ -301,6 +308,32 @@ public final class TopologySimulation extends SimulatedBrokers {
                 && received <= copies * (observed.contains("crash") ? published : confirmed),
                 "%d copies of %d messages have arrived instead of %d of each", received, confirmed, copies);
         events.merge("copy", received, Long::sum);
+    }
+
+    private void takeWork(Outcome outcome, Runnable taken) {
+        TopologyClient user = sites.getFirst().user;
+        while (user.pendingGets() < MAX_UNCONFIRMED) {
+            user.take(topology.queues().getFirst().name(), outcome, taken);
+        }
+    }
+
+    /** The consumer of the work queue is enough for every message to return, once it accepts them. */
+    private void drainRetryLoop() {
+        Site site = sites.getFirst();
+        String deadlock = "the retry loop is deadlocked: " + topology.queues() + ", " + topology.limits();
+        while (site.user.unconfirmed() > 0 || site.inspector.queues().stream()
+                .anyMatch(each -> !each.name().equals(OTHER) && each.account().usedMessages() > 0)) {
+            long before = received;
+            await(deadlock, () -> {
+                takeWork(Outcome.ACCEPTED, () -> received++);
+                return received > before || received >= confirmed;
+            });
+            step();
+        }
+        // A crash may have kept the messages that were unconfirmed.
+        unless(received >= confirmed && received <= confirmed + (observed.contains("crash") ? MAX_UNCONFIRMED : 0),
+                "%d of %d messages have arrived", received, confirmed);
+        events.merge("retried message", received, Long::sum);
     }
 
     private void deleteQueues() {
