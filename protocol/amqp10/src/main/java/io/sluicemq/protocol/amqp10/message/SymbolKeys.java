@@ -1,7 +1,7 @@
 package io.sluicemq.protocol.amqp10.message;
 
+import io.sluicemq.base.MixedKeyMap;
 import java.nio.charset.StandardCharsets;
-import java.util.LinkedHashMap;
 import java.util.Map;
 import org.apache.qpid.protonj2.buffer.ProtonBufferAllocator;
 import org.apache.qpid.protonj2.types.Symbol;
@@ -46,7 +46,8 @@ public final class SymbolKeys {
 
     private static void enforceIn(@Nullable Map<Symbol, Object> map) {
         if (map != null && !hasOnlySymbols(map)) {
-            Map<Object, Object> sent = new LinkedHashMap<>(map);
+            Map<Object, Object> sent = new MixedKeyMap<>();
+            sent.putAll(map);
             map.clear();
             sent.forEach((key, value) -> map.put(toSymbol(key), value));
         }
