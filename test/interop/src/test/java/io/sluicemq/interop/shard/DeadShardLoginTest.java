@@ -24,6 +24,7 @@ import org.junit.jupiter.api.io.TempDir;
  * host and of a third shard. Each virtual host has the name of its shard. The test needs an idle machine.
  */
 @Tag("extended")
+@Tag("idle-machine")
 class DeadShardLoginTest {
     private static final int DEVICES = Integer.getInteger("shard.devices", 700);
     private static final Duration TIMEOUT = Duration.ofSeconds(60);

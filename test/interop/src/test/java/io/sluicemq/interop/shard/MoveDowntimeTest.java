@@ -18,6 +18,7 @@ import org.junit.jupiter.api.io.TempDir;
 
 /** Moves a backlog of {@code -Dmove.mebibytes} while a client publishes and consumes. It needs an idle machine. */
 @Tag("extended")
+@Tag("idle-machine")
 class MoveDowntimeTest {
     private static final int TIMEOUT_MILLIS = 60_000;
     private static final byte[] BODY = new byte[1024];
