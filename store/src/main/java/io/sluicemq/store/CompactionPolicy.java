@@ -5,6 +5,7 @@ import java.util.Comparator;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.function.Predicate;
 import java.util.stream.Stream;
 
 /**
@@ -14,7 +15,7 @@ import java.util.stream.Stream;
  * live by default, because its records have shown that they last. The others wait until the dead bytes exceed a third of the live bytes
  * plus two segments. One <em>cycle</em> then compacts them all, so that their survivors fill whole segments, which later
  * cycles leave alone. While space is short, producers would be blocked otherwise, so any segment with a tenth to gain
- * qualifies.
+ * qualifies, unless it is pinned: its copies would take the remaining space, and the segment could not be deleted.
  */
 final class CompactionPolicy {
 
@@ -38,15 +39,17 @@ final class CompactionPolicy {
 
     private final ActiveSegmentList segments;
     private final JournalOptions options;
+    private final Predicate<JournalSegment> isPinned;
     private final Map<JournalSegment, Long> retainedAfterVisit = new HashMap<>();
     /** The current cycle covers the segments below this position; 0 if there is none. */
     private long cycleEnd;
     private double cycleRatio;
     private boolean takesAnyGain;
 
-    CompactionPolicy(ActiveSegmentList segments, JournalOptions options) {
+    CompactionPolicy(ActiveSegmentList segments, JournalOptions options, Predicate<JournalSegment> isPinned) {
         this.segments = segments;
         this.options = options;
+        this.isPinned = isPinned;
     }
 
     /** Begins a cycle that compacts every segment below a position that has anything to gain. */
@@ -67,7 +70,8 @@ final class CompactionPolicy {
      */
     List<JournalSegment> select(long replayStart, boolean spaceIsShort, long capacityBytes) {
         retainedAfterVisit.keySet().removeIf(each -> each.deleted);
-        List<JournalSegment> covered = Stream.of(segments.all()).takeWhile(each -> each.end <= replayStart).toList();
+        List<JournalSegment> covered = Stream.of(segments.all()).takeWhile(each -> each.end <= replayStart)
+                .filter(each -> !spaceIsShort || !isPinned.test(each)).toList();
         long live = 0;
         long dead = 0;
         boolean cycleContinues = false;

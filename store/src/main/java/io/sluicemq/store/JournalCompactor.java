@@ -106,7 +106,7 @@ final class JournalCompactor {
         this.options = options;
         this.listener = listener;
         this.wake = wake;
-        this.policy = new CompactionPolicy(segments, options);
+        this.policy = new CompactionPolicy(segments, options, journal::isPinned);
         this.sliceBytes = (int) Math.min(options.segmentBytes() / 2,
                 (long) options.bufferBytes() * Math.max(1, options.buffers() / 4));
         this.creditNanos = journal.nanoTime();
@@ -124,8 +124,12 @@ final class JournalCompactor {
         wake.run();
     }
 
-    boolean isCompacting(JournalSegment segment) {
-        return toMeasure.contains(segment) || toCopy.contains(segment);
+    /**
+     * Whether the segment's file is open. Any other selected segment may be deleted once it has no live records, because a
+     * long search empties segments of index blocks one by one, and a full journal must not wait for its end.
+     */
+    boolean isReading(JournalSegment segment) {
+        return reader != null && segment == (phase == Phase.MEASURE ? toMeasure : toCopy).peek();
     }
 
     /**

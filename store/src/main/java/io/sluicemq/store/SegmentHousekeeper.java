@@ -331,7 +331,7 @@ final class SegmentHousekeeper implements JournalWorkerScheduler.Step {
             if (segment.end > replayStart) {
                 break;
             }
-            if (!segment.isIdle() || compactor != null && compactor.isCompacting(segment)) {
+            if (!segment.isIdle() || compactor != null && compactor.isReading(segment)) {
                 continue;
             }
             if (segment.neededUntil() > replayStart || journal.isPinned(segment) || !areRemovalsSynced(segment)) {

@@ -45,6 +45,8 @@ class SegmentReclamationTest {
         private int movesSeen;
         private boolean holdMoves;
         private RecordRelocations held;
+        private boolean holdSearch;
+        private LiveRecordSearch heldSearch;
 
         RecordOwner(SimulatedJournal journal) {
             this.journal = journal;
@@ -84,6 +86,10 @@ class SegmentReclamationTest {
 
         @Override
         public void findLive(LiveRecordSearch search) {
+            if (holdSearch) {
+                heldSearch = search;
+                return;
+            }
             journal.loop.execute(() -> {
                 records.keySet().forEach(search::add);
                 search.complete();
@@ -168,6 +174,31 @@ class SegmentReclamationTest {
         assertThat(open().records.values()).containsExactly("after");
     }
 
+    @Test
+    void shouldDeleteASegmentThatBecomesEmptyDuringItsSearch() throws IOException {
+        RecordOwner owner = open();
+        owner.holdSearch = true;
+        owner.start();
+        long last = owner.add("last");
+        for (int i = 0; i < 20; i++) {
+            owner.remove(owner.add("b".repeat(1000)));
+        }
+        owner.add("stays");
+        checkpointRepeatedly(owner);
+        assertThat(owner.heldSearch.covers(last)).isTrue();
+        owner.heldSearch.add(last);
+
+        owner.remove(last);
+        owner.journal.run();
+
+        assertThat(owner.journal.journal.contains(last)).isFalse();
+        owner.holdSearch = false;
+        owner.heldSearch.complete();
+        checkpointRepeatedly(owner);
+        assertThat(owner.journal.states).isEmpty();
+        check(owner);
+    }
+
     private static final long FIVE_SEGMENTS = 5L * SimulatedJournal.SMALL.segmentBytes();
     private static final JournalOptions BUDGET = SimulatedJournal.SMALL.withMaxBytes(FIVE_SEGMENTS);
 
@@ -248,6 +279,26 @@ class SegmentReclamationTest {
         assertThat(owner.movesSeen).isPositive();
         assertThat(owner.journal.journal.state().kind()).isEqualTo(JournalState.Kind.OPEN);
         assertThat(segmentBytes()).isLessThan(FIVE_SEGMENTS);
+    }
+
+    @Test
+    void shouldNotSpendTheLastSpaceOnCopiesOfPinnedSegments() throws IOException {
+        RecordOwner owner = open(BUDGET);
+        owner.start();
+        List<Long> added = fill(owner);
+        SegmentPin pin = owner.journal.journal.pin((_, _) -> true);
+        for (int i = 0; i < added.size(); i++) {
+            if (i % 10 != 0) {
+                owner.journal.journal.release(added.get(i), owner.records.remove(added.get(i)).length(), 1);
+            }
+        }
+
+        checkpointRepeatedly(owner);
+        assertThat(owner.movesSeen).isZero();
+
+        pin.close();
+        owner.journal.advanceMillis(1000);
+        assertThat(owner.movesSeen).isPositive();
     }
 
     /** Each record fills over half of a segment, so copying it gains nothing. */
