@@ -47,6 +47,8 @@ public final class CompactionHandler implements CompactionListener {
     private static final long MISSING = -1;
     private static final int MOVE_BYTES = 2 * Long.BYTES;
     private static final int QUEUES_PER_TASK = 256;
+    /** Each of these queues of a loop reads one index block at a time. No space is freed until the last one is done. */
+    private static final int CONCURRENT_QUEUES = 8;
     /** A queue applies its part of a batch in one task, which other clients wait for. */
     private static final int MOVES_PER_TASK = 4096;
     /** Each batch rewrites an index block of each of its queues, so a batch for many queues is larger. */
@@ -178,28 +180,39 @@ public final class CompactionHandler implements CompactionListener {
         return held;
     }
 
-    /** Visits a loop's queues in several tasks, and then runs the steps that the visits have added. */
+    /** Visits a loop's queues in several tasks, and then runs the steps that each visit has added, in their order. */
     private void forEachQueue(LoopContext context, Iterator<Queue> queues,
             BiConsumer<Queue, Collection<Consumer<Runnable>>> visit, ArrayDeque<Consumer<Runnable>> steps,
             Runnable afterAllLoops) {
         for (int i = 0; i < QUEUES_PER_TASK && queues.hasNext(); i++) {
             if (context.queues().find(queues.next().id()) instanceof Queue queue) { // it may have been deleted
-                visit.accept(queue, steps);
+                ArrayDeque<Consumer<Runnable>> own = new ArrayDeque<>(0);
+                visit.accept(queue, own);
+                if (!own.isEmpty()) {
+                    steps.add(next -> runInTurn(context.loop(), own, next));
+                }
             }
         }
         if (queues.hasNext()) {
             context.loop().execute(() -> forEachQueue(context, queues, visit, steps, afterAllLoops));
         } else {
-            runInTurn(context.loop(), steps, afterAllLoops);
+            int[] running = {CONCURRENT_QUEUES};
+            for (int i = 0; i < CONCURRENT_QUEUES; i++) {
+                runInTurn(context.loop(), steps, () -> {
+                    if (--running[0] == 0) {
+                        context.loop().send(home, () -> onLoopDone(afterAllLoops));
+                    }
+                });
+            }
         }
     }
 
-    /** Runs a loop's asynchronous steps one after the other, so that it reads one index block at a time. */
-    private void runInTurn(Loop loop, ArrayDeque<Consumer<Runnable>> steps, Runnable afterAllLoops) {
+    /** Takes and runs one asynchronous step after the other. Several callers may share the steps. */
+    private static void runInTurn(Loop loop, ArrayDeque<Consumer<Runnable>> steps, Runnable onDone) {
         if (steps.isEmpty()) {
-            loop.send(home, () -> onLoopDone(afterAllLoops));
+            onDone.run();
         } else {
-            steps.remove().accept(() -> loop.execute(() -> runInTurn(loop, steps, afterAllLoops)));
+            steps.remove().accept(() -> loop.execute(() -> runInTurn(loop, steps, onDone)));
         }
     }
 
