@@ -71,6 +71,11 @@ public final class CheckpointCoordinator {
     private static final int IDLE_BYTES = 1 << 20;
     /** The next checkpoint is due when the journal has grown by this multiple of the last one's size. */
     private static final int GROWTH_FACTOR = 4;
+    /**
+     * A checkpoint of any size is worth writing if it frees this fraction of the writable space. Dead letters stop before
+     * the journal is full, and would otherwise wait for a checkpoint that only further growth triggers.
+     */
+    private static final int WRITABLE_DIVISOR = 4;
     /** Unless the disk is full, reclaiming space waits this long for a regular checkpoint. */
     private static final long RECLAIM_DELAY_NANOS = TimeUnit.SECONDS.toNanos(5);
     /** Recovery loads the index blocks that have changed since the checkpoint, so their entries must fit into memory. */
@@ -206,9 +211,12 @@ public final class CheckpointCoordinator {
             return; // rechecked when the current checkpoint commits
         }
         long freed = journal.bytesAwaitingCheckpoint();
-        long threshold = journal.state().kind() == JournalState.Kind.FULL ? 1 : Math.max(1, lastBytes * GROWTH_FACTOR);
+        long threshold = journal.state().kind() == JournalState.Kind.FULL
+                ? 0
+                : Math.min(lastBytes * GROWTH_FACTOR, journal.space().writableBytes() / WRITABLE_DIVISOR);
         // Deleting a segment needs two checkpoints at different positions.
-        if (freed >= threshold && (journal.end() != last || contexts[0].storage().journal().appendPadding())) {
+        if (freed >= Math.max(1, threshold)
+                && (journal.end() != last || contexts[0].storage().journal().appendPadding())) {
             begin();
         }
     }

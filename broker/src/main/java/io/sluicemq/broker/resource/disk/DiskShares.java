@@ -124,10 +124,9 @@ final class DiskShares {
         return Math.min(writableBytes, freeBytes());
     }
 
-    /** Whether the journal is nearly full although much of it is free, as after a purge. */
+    /** Whether the journal is nearly full and most of its free space has not been reclaimed yet, as after a purge. */
     boolean awaitsReclaim() {
-        long margin = capacityBytes / RECLAIM_DIVISOR;
-        return writableBytes < margin && freeBytes() - writableBytes > margin;
+        return writableBytes < Math.min(capacityBytes / RECLAIM_DIVISOR, freeBytes() / 2);
     }
 
     /** No holder reaches its limit while half of the capacity is free. */

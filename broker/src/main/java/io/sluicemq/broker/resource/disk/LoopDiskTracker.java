@@ -165,8 +165,9 @@ public final class LoopDiskTracker {
         return shares.capacityBytes() == 0 || shares.usedBytes() + bytes <= shares.capacityBytes() / 2;
     }
 
+    /** Space that awaits a checkpoint or compaction does not count, because the other holders cannot write to it. */
     private static boolean hasReserve(DiskShares shares) {
-        return shares.freeBytes() > shares.capacityBytes() / RESERVE_DIVISOR;
+        return shares.writableBytes() > shares.capacityBytes() / RESERVE_DIVISOR;
     }
 
     private static long storedBytes(MessageContainer queue) {
