@@ -12,12 +12,14 @@ import io.sluicemq.base.resource.SharingRule;
 import io.sluicemq.broker.engine.EngineInspector;
 import io.sluicemq.broker.observe.metrics.BrokerCounters;
 import io.sluicemq.broker.queue.Queue;
+import io.sluicemq.broker.resource.container.DeadLetterWait.Cause;
 import io.sluicemq.broker.routing.RoutingRules;
 import io.sluicemq.broker.settings.AddressSettings;
 import io.sluicemq.simulation.SimulationProfile;
 import io.sluicemq.simulation.link.RandomTopology.Node;
 import io.sluicemq.simulation.link.RandomTopology.Shape;
 import io.sluicemq.store.JournalOptions;
+import io.sluicemq.store.JournalSpace;
 import io.sluicemq.store.JournalState;
 import java.io.PrintWriter;
 import java.io.StringWriter;
@@ -57,6 +59,7 @@ public final class TopologySimulation extends SimulatedBrokers {
     private static final int STEPS_PER_PURGE = 40;
     private static final long MAX_CONFIRM_NANOS = TimeUnit.SECONDS.toNanos(2);
     private static final long MAX_STALL_NANOS = TimeUnit.SECONDS.toNanos(20);
+    private static final long STOPPED_CYCLE_NANOS = TimeUnit.SECONDS.toNanos(5);
     private static final String OTHER = "other";
 
     private final Map<String, Long> events;
@@ -277,7 +280,18 @@ public final class TopologySimulation extends SimulatedBrokers {
         return causes;
     }
 
-    /** Consumers of the queues that keep messages are enough for all dead letters to arrive. */
+    /** A cycle that multiplies its messages stops at the ceiling of its user until space is freed (decision 0425). */
+    private static boolean isCycleAtCeiling(Site site) {
+        JournalSpace space = site.node.journal().space();
+        return space.usage().maxBytes() > space.capacityBytes() / 4 * 3 && site.inspector.queues().stream()
+                .anyMatch(queue -> queue.alarm().waits().stream().anyMatch(wait -> wait.cause() == Cause.DISK
+                        && wait.target().disk().isUserLimited() && wait.closesCycle(queue)));
+    }
+
+    /**
+     * Consumers of the queues that keep messages are enough for all dead letters to arrive, except that a cycle at its
+     * ceiling also needs a larger disk.
+     */
     private void drain() {
         Site site = sites.getFirst();
         long copies = topology.copies();
@@ -301,6 +315,11 @@ public final class TopologySimulation extends SimulatedBrokers {
             }
             awaitResponses();
             progressNanos = site.deadLettered + received > before ? elapsedNanos() : progressNanos;
+            if (elapsedNanos() - progressNanos > STOPPED_CYCLE_NANOS && isCycleAtCeiling(site)) {
+                site.node.disk.setCapacityBytes(2 * site.node.journal().space().capacityBytes() + FREE_LIMIT_BYTES);
+                observed.add("cycle at its ceiling");
+                progressNanos = elapsedNanos();
+            }
             unless(elapsedNanos() - progressNanos < MAX_STALL_NANOS, "the dead letters are deadlocked");
         }
         // A crash may have kept messages whose confirms it has lost.
@@ -321,7 +340,8 @@ public final class TopologySimulation extends SimulatedBrokers {
     private void drainRetryLoop() {
         Site site = sites.getFirst();
         String deadlock = "the retry loop is deadlocked: " + topology.queues() + ", " + topology.limits();
-        while (site.user.unconfirmed() > 0 || site.inspector.queues().stream()
+        // The accounts can be empty before the end, because they omit the uncharged dead letters.
+        while (received < confirmed || site.user.unconfirmed() > 0 || site.inspector.queues().stream()
                 .anyMatch(each -> !each.name().equals(OTHER) && each.account().usedMessages() > 0)) {
             long before = received;
             await(deadlock, () -> {
