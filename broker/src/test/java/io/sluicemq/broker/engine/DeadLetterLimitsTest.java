@@ -1,12 +1,15 @@
 package io.sluicemq.broker.engine;
 
 import static io.sluicemq.broker.engine.JournaledTestBroker.persistent;
+import static io.sluicemq.broker.engine.TestBroker.message;
 import static io.sluicemq.broker.settings.AddressConfigKeys.ADDRESS_FULL_POLICY;
 import static io.sluicemq.broker.settings.AddressConfigKeys.MAX_SIZE_MESSAGES;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.sluicemq.api.consumer.Delivery;
 import io.sluicemq.api.consumer.Delivery.Outcome;
+import io.sluicemq.api.topology.TopologyOperations.BindingSpec;
+import io.sluicemq.broker.engine.TestBroker.RecordingCallback;
 import io.sluicemq.broker.engine.TestBroker.TestClient;
 import io.sluicemq.broker.queue.Queue;
 import io.sluicemq.broker.settings.AddressFullPolicy;
@@ -80,7 +83,6 @@ class DeadLetterLimitsTest {
     private void assertNothingIsLeft() {
         assertThat(broker.queues()).allMatch(queue -> queue.account().usedBytes() == 0);
         assertThat(broker.retainedRecords()).isZero();
-        broker.queues().map(Queue::name).toList().forEach(this::delete); // a recovered queue keeps its empty index
         assertThat(broker.messageBytes()).isZero();
     }
 
@@ -123,6 +125,75 @@ class DeadLetterLimitsTest {
         client.does(() -> fromB.settle(Outcome.REJECTED));
 
         assertThat(pending("a") + pending("b")).isLessThan(2);
+    }
+
+    /** Rejects whatever the queues "a" and "b" deliver, while a producer publishes to the exchange of a queue. */
+    private void rejectWhilePublishing(String exchange, String queue) {
+        TestClient producer = broker.connect(0);
+        RecordingCallback<?> confirm = null;
+        for (int round = 0; round < 300; round++) {
+            if (confirm == null || confirm.done) {
+                confirm = producer.publishesConfirmed(message(exchange, queue, "m"));
+            }
+            for (String each : List.of("a", "b")) {
+                if (client.gets(each) instanceof Delivery delivery) {
+                    client.does(() -> delivery.settle(Outcome.REJECTED));
+                }
+            }
+        }
+    }
+
+    private void declareCycleOfExchanges(String strategy) {
+        client.declaresDurable("a", Map.of("x-dead-letter-exchange", "amq.fanout", "x-dead-letter-strategy", strategy));
+        client.declaresDurable("b", Map.of("x-dead-letter-exchange", "amq.direct", "x-dead-letter-routing-key", "a",
+                "x-dead-letter-strategy", strategy));
+        client.binds("amq.fanout", "b");
+        BindingSpec binding = new BindingSpec("amq.direct", "a", false, "a", Map.of());
+        client.<Void>asks(reply -> client.client.topology().bind(binding, reply)).result();
+    }
+
+    private void assertThatTheCycleDrains() {
+        for (int round = 0; round < 300 && pending("a") + pending("b") > 0; round++) {
+            takeAll("a");
+            takeAll("b");
+        }
+        assertThat(pending("a") + pending("b")).isZero();
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {"at-most-once", "at-least-once"})
+    void shouldMoveACycleOfFullExchangesAndBlockItsProducer(String strategy) {
+        start(2, "amq.fanout", "amq.direct");
+        declareCycleOfExchanges(strategy);
+
+        rejectWhilePublishing("amq.direct", "a");
+
+        assertThat(client.depth("a") + client.depth("b") + pending("a") + pending("b")).isLessThan(2 * (1 + 64) + 3);
+        assertThatTheCycleDrains();
+    }
+
+    @Test
+    void shouldLimitTheCopiesThatACycleLeavesInAQueueOutsideIt() {
+        start(2, "amq.fanout", "amq.direct");
+        declareCycleOfExchanges("at-least-once");
+        client.declaresDurable("audit", Map.of());
+        client.binds("amq.fanout", "audit");
+
+        rejectWhilePublishing("", "b");
+
+        assertThat(client.depth("audit")).isBetween(2L, 1L + 64);
+    }
+
+    @Test
+    void shouldMoveACycleOfFullQueuesThatTheDeadLettersOfAnotherQueueEnter() {
+        start(2, "a", "b");
+        client.declares("in", Map.of("x-dead-letter-exchange", "", "x-dead-letter-routing-key", "a", "x-message-ttl", 0));
+        client.declares("a", Map.of("x-dead-letter-exchange", "", "x-dead-letter-routing-key", "b"));
+        client.declares("b", Map.of("x-dead-letter-exchange", "", "x-dead-letter-routing-key", "a"));
+
+        rejectWhilePublishing("", "in");
+
+        assertThatTheCycleDrains();
     }
 
     @Test
@@ -178,6 +249,9 @@ class DeadLetterLimitsTest {
         }
         assertThat(inShort).containsExactly("own", "1", "2", "3");
         assertThat(inSlow).containsExactly("1", "2", "3");
+        if (crash) {
+            delete("slow"); // a queue that has recovered a message keeps its empty index
+        }
         assertNothingIsLeft();
     }
 

@@ -94,7 +94,8 @@ class RetryLoopTest {
     @CsvSource({"length, 20, false", "length length, 20, false", "length length, 20, true",
         "length length length, 20, false",
         "length length, 2000, false", "length address, 20, false", "length address, 2000, true",
-        "length exchange, 20, false", "address length, 20, false", "length address+length, 20, true"})
+        "length exchange, 20, false", "address length, 20, false", "length address+length, 20, true",
+            "address length, 20, true", "exchange address exchange, 20, true"})
     void shouldStopProducersDuringAnOutageAndDeliverEveryMessageAfterIt(String limits, int prefetch, boolean crash) {
         List<String> queues = List.of(limits.split(" "));
         declareLoop(queues);
@@ -105,19 +106,17 @@ class RetryLoopTest {
             settleAllLater(Outcome.REJECTED);
             boolean blocked = !confirms.isEmpty() && !confirms.getLast().done;
             for (int i = 0; i < BATCH && !blocked; i++) {
-                Message message = crash ? persistent("", "q0", "m") : message("", "q0", "m");
+                Message message = crash ? persistent("x0", "q0", "m") : message("x0", "q0", "m");
                 confirms.add(producer.<Void>asksLater(reply -> producer.publish(message, reply)));
             }
             broker.advanceMillis(1);
         }
-        assertThat(confirmed()).isEqualTo(held()).isLessThan(confirms.size());
+        assertThat(confirmed()).isEqualTo(held()).isLessThan(confirms.size())
+                .isLessThan(queues.size() * (LIMIT + 1024L) + 2L * prefetch + LIMIT);
         if (crash) {
             broker = broker.crashAndReopen();
             client = broker.connect(0);
             consume(prefetch);
-        } else {
-            // Persistent messages that are paged out expire in passes, between which producers take their places.
-            assertThat(confirmed()).isLessThan(queues.size() * (LIMIT + 1024L) + 2L * prefetch + LIMIT);
         }
 
         int rejected = settled;

@@ -1,5 +1,6 @@
 package io.sluicemq.broker.flow.deadletter;
 
+import static io.sluicemq.broker.resource.container.DeadLetterWait.MAX_EXCESS;
 import static java.util.Objects.requireNonNull;
 
 import io.sluicemq.api.BrokerError;
@@ -35,6 +36,8 @@ import io.sluicemq.broker.observe.metrics.LoopMetrics;
 import io.sluicemq.broker.queue.Queue;
 import io.sluicemq.broker.queue.context.DeadLetterSink;
 import io.sluicemq.broker.resource.capacity.CapacityAccount;
+import io.sluicemq.broker.resource.capacity.Charges;
+import io.sluicemq.broker.resource.capacity.ExchangeUsageCharge;
 import io.sluicemq.broker.resource.container.DeadLetterWait;
 import io.sluicemq.broker.resource.container.DeadLetterWait.Cause;
 import io.sluicemq.broker.resource.memory.LoopMemoryTracker;
@@ -61,6 +64,8 @@ public final class DeadLetterPublisher {
 
     /** Per source queue, the most blocked messages that may be uncharged to admit others. */
     private static final int MAX_UNCHARGED = 64;
+    /** An account that is exceeded by fewer messages may have given way in a cycle, and need not have been lowered. */
+    private static final long CYCLE_EXCESS = 8;
 
     private static final ConnectionIdentity DELAYED_EXCHANGE = ConnectionIdentity.named("the delayed exchange");
     private static final String LENGTH_LIMITS = "the length limits of its targets";
@@ -201,14 +206,14 @@ public final class DeadLetterPublisher {
 
     /**
      * Stops charging blocked messages to their source queue and returns the bytes freed. At most {@link #MAX_UNCHARGED}
-     * are uncharged to admit others; the excess over a lowered limit is always uncharged, as nothing replaces it.
+     * are uncharged to admit others; the excess over a lowered limit is uncharged too, as nothing replaces it.
      *
      * @param full the account that needs capacity: the queue's, or another that its messages are charged to
      */
     private long uncharge(Queue queue, CapacityAccount full, long bytes) {
         long freed = 0;
         for (AdmissionRequest each : admission.blockedRequests(queue)) {
-            boolean exceeds = full.isExceeded();
+            boolean exceeds = ((DeadLetterRequest) each).isExcessIn(full);
             if (!exceeds && (freed >= bytes || isUnchargeLimitReached(queue))) {
                 break;
             }
@@ -285,7 +290,7 @@ public final class DeadLetterPublisher {
         removeSource(source, source.charged());
     }
 
-    private final class DeadLetterRequest extends MessageAdmissionRequest implements DeadLetterWait.Waiter {
+    private final class DeadLetterRequest extends MessageAdmissionRequest {
 
         private final SourceMessage source;
         /** Null unless it is a due message of a delayed exchange. */
@@ -293,6 +298,8 @@ public final class DeadLetterPublisher {
         private @Nullable List<QueueProxy> promised;
         /** Null unless it has given up its promises to wait, and must obtain them again once it has capacity. */
         private @Nullable LengthPromises renewal;
+        /** Null until it has waited for an address without a predecessor. */
+        private @Nullable AddressWaits waits;
         private boolean[] reserved = NOT_ADMITTED;
         private boolean uncharged;
         private boolean replaced;
@@ -325,31 +332,37 @@ public final class DeadLetterPublisher {
 
         @Override
         protected @Nullable CapacityOverdraft overdraft() {
-            return due;
+            return due != null ? due : waits;
         }
 
         @Override
         protected @Nullable CapacityAccount reserve(Loop here, CapacityAccount.@Nullable Grant pool) {
-            source.queue().alarm().endWaits(this);
+            if (waits != null) {
+                waits.end();
+            }
             if (due != null) {
                 due.onAttempt();
             }
             return super.reserve(here, pool);
         }
 
-        /** The messages that fill a shared account are taken to be in the targets. */
         @Override
         protected void onAwaitCapacity(CapacityAccount full) {
-            List<DeadLetterWait> waits = Arrays.stream(targets()).map(QueueProxy::queue)
-                    .filter(each -> full.kind() != CapacityAccount.Kind.QUEUE || each.account() == full)
-                    .map(each -> new DeadLetterWait(this, each, Cause.ADDRESS_LIMIT)).toList();
-            source.queue().alarm().addWaits(waits);
-            waits.forEach(each -> each.notifyCycle(source.queue()));
+            if (waits == null) {
+                waits = new AddressWaits(source.queue(), () -> admission.restart(this));
+            }
+            waits.begin(full, targets(), due == null && mayPassInCycle(full));
         }
 
-        @Override
-        public void onCycleClosed() {
-            throw new IllegalStateException("an address limit does not give way");
+        private boolean mayPassInCycle(CapacityAccount full) {
+            return switch (full.kind()) {
+                // At most once, uncharging moves the cycle, until dead letters from outside have used up the allowance.
+                case QUEUE -> alwaysBlocks() || state(source.queue()).replaced >= MAX_UNCHARGED / 2;
+                // The copies for a queue outside the cycle would otherwise accumulate.
+                case EXCHANGE, TOPIC -> targets().length == 1
+                        || !full.isExceededBy(MAX_EXCESS * exchangeBytes(full), MAX_EXCESS);
+                case VIRTUAL_HOST -> false;
+            };
         }
 
         @Override
@@ -401,6 +414,13 @@ public final class DeadLetterPublisher {
             return bypasses;
         }
 
+        /** Whether the source counts in an account whose limit was lowered. Uncharging others would admit producers. */
+        boolean isExcessIn(CapacityAccount full) {
+            ExchangeUsageCharge held = Charges.find(source.message().charge(), ExchangeUsageCharge.class);
+            return full.isExceededBy(CYCLE_EXCESS * source.message().sizeBytes(), CYCLE_EXCESS)
+                    && (!full.kind().isMulticast() || held != null && held.account() == full);
+        }
+
         /** Returns the bytes freed in the source queue, or 0 if already uncharged. */
         long uncharge(boolean forAnother) {
             if (uncharged || source.queue().kind().disposal().passesOn()) {
@@ -442,7 +462,7 @@ public final class DeadLetterPublisher {
             }
             state(source.queue()).aggregate = full;
             long freed = DeadLetterPublisher.this.uncharge(source.queue(), full, Long.MAX_VALUE);
-            boolean exceeds = full.isExceeded();
+            boolean exceeds = isExcessIn(full);
             if (exceeds || !isUnchargeLimitReached(source.queue())) {
                 freed += uncharge(!exceeds); // this request may not be in the wait queue yet
             }
@@ -486,6 +506,7 @@ public final class DeadLetterPublisher {
             }
             metrics.counters().add(Counter.DEAD_LETTERED,
                     source.queue().kind().disposal().passesOn() ? 0 : 1);
+            source.queue().alarm().onDeadLetterAdmitted();
             reserved = takeReserved();
             if (due != null) {
                 due.onAdmitted(message());

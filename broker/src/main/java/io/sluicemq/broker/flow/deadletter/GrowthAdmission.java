@@ -191,12 +191,11 @@ final class GrowthAdmission {
             if (!(causeIn(target.queue(), persistent) instanceof Cause cause)) {
                 return null;
             }
-            DeadLetterWait wait = new DeadLetterWait(this, target.queue(), cause);
+            DeadLetterWait wait = new DeadLetterWait(this, target.queue(), cause, !isAtCeiling(target.queue(), cause));
             source.alarm().endWaits(this);
             source.alarm().addWaits(List.of(wait));
-            if (isAtCeiling(target.queue(), cause)) {
-                wait.notifyCycle(source);
-            } else if (wait.closesCycle(source)) {
+            // At the ceiling, the attempt makes another limit of the cycle give way.
+            if (wait.mayGiveWay() ? wait.closesCycle(source) : wait.tryPass(source)) {
                 return null;
             }
             memory.alarms().onNextChange(retryAll);

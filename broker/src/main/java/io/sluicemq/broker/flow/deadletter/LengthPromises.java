@@ -16,8 +16,7 @@ import org.jspecify.annotations.Nullable;
  * Obtains a place for one dead letter at a time under the length limits of all its targets, or of none. Owned by the
  * loop of the source queue.
  *
- * <p>A queue does not wait for a target that waits for it in turn, because both would stop delivering. Its dead letter
- * then exceeds the target's length limit, as a requeued message may.
+ * <p>In a {@linkplain DeadLetterWait cycle of waits}, a dead letter may exceed a length limit, as a requeued message may.
  */
 @LoopOwned
 final class LengthPromises implements DeadLetterWait.Waiter {
@@ -81,11 +80,11 @@ final class LengthPromises implements DeadLetterWait.Waiter {
         loop.execute(this::wake);
     }
 
-    /** Returns false instead of closing a cycle. */
+    /** Returns false if the limit gives way instead. */
     private boolean tryAwait(QueueProxy target, int bodyBytes) {
-        DeadLetterWait wait = new DeadLetterWait(this, target.queue(), Cause.LENGTH_LIMIT);
+        DeadLetterWait wait = new DeadLetterWait(this, target.queue(), Cause.LENGTH_LIMIT, true);
         source.alarm().addWaits(List.of(wait));
-        if (wait.closesCycle(source)) {
+        if (wait.tryPass(source)) {
             source.alarm().endWaits(this);
             return false;
         }

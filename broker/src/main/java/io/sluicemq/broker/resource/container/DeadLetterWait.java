@@ -11,11 +11,18 @@ import java.util.stream.Collectors;
  * An edge of the wait graph: the dead letters of a queue wait for the queue {@code target}. A queue publishes an edge in
  * its {@link QueueAlarmState} before it follows those of others, so the last queue to close a cycle always sees it.
  *
- * <p>In a cycle, a length limit always gives way, and a share or congestion does so up to the user's ceiling. An address
- * limit never does; a cycle of those alone moves by uncharging its blocked messages.
+ * <p>In a cycle, the limit of the queue with the least {@linkplain QueueAlarmState#excess excess} gives way. A queue
+ * therefore passes a dead letter on before it takes another one beyond its limits, and the cycle moves without making
+ * room for producers. A share or congestion gives way to the dead letter that finds the cycle, up to the user's ceiling.
+ *
+ * @param mayGiveWay false if the limit holds even in a cycle
  */
-public record DeadLetterWait(Waiter waiter, MessageContainer target, Cause cause) {
+public record DeadLetterWait(Waiter waiter, MessageContainer target, Cause cause, boolean mayGiveWay) {
 
+    /** The excess at which an address limit holds even in a cycle, which may be multiplying its messages. */
+    public static final int MAX_EXCESS = 64;
+
+    private static final long NEVER = Long.MAX_VALUE;
     private static final int MAX_QUEUES = 256;
     private static final int NAMED_AT_EACH_END = 4;
 
@@ -41,25 +48,42 @@ public record DeadLetterWait(Waiter waiter, MessageContainer target, Cause cause
         boolean limitsGrowth() {
             return this != LENGTH_LIMIT && this != ADDRESS_LIMIT;
         }
-
-        private boolean givesWayBefore(Cause other) {
-            return this == LENGTH_LIMIT || limitsGrowth() && other == ADDRESS_LIMIT;
-        }
     }
 
     /** Returns whether the source may be waiting for itself. Waits that are too many to follow count as a cycle. */
     public boolean closesCycle(MessageContainer source) {
-        return !followCycle(source).isEmpty();
+        return closesCycle(source, 0, new ArrayList<>());
     }
 
-    /** Call for a wait that does not give way. If it closes a cycle, the waits that give way sooner are tested again. */
-    public void notifyCycle(MessageContainer source) {
-        followCycle(source).stream().filter(each -> each.cause.givesWayBefore(cause))
-                .forEach(each -> each.waiter.onCycleClosed());
+    /**
+     * Returns whether the dead letter must pass this limit, because no other limit of a cycle gives way sooner.
+     * Otherwise, the waits that do are tested again. Call on the loop of the source.
+     */
+    public boolean tryPass(MessageContainer source) {
+        if (!closesCycle(source)) {
+            return false;
+        }
+        long rank = rank();
+        List<DeadLetterWait> sooner = new ArrayList<>();
+        if (closesCycle(source, rank, sooner) && rank != NEVER) {
+            source.alarm().onLimitPassed(target.alarm());
+            return true;
+        }
+        sooner.forEach(each -> each.waiter.onCycleClosed());
+        return false;
     }
 
-    /** Returns this wait and all that follow from it, or none unless it {@link #closesCycle}. */
-    private List<DeadLetterWait> followCycle(MessageContainer source) {
+    /** The wait with the lowest rank in a cycle gives way. */
+    private long rank() {
+        long excess = target.alarm().excess();
+        if (!mayGiveWay || cause == Cause.ADDRESS_LIMIT && excess >= MAX_EXCESS) {
+            return NEVER;
+        }
+        return cause.limitsGrowth() ? MAX_EXCESS : excess;
+    }
+
+    /** Follows only the waits of at least {@code minRank}, and adds the others that it meets to {@code skipped}. */
+    private boolean closesCycle(MessageContainer source, long minRank, List<DeadLetterWait> skipped) {
         List<DeadLetterWait> reached = new ArrayList<>(List.of(this));
         Set<MessageContainer> followed = Collections.newSetFromMap(new IdentityHashMap<>());
         boolean cycle = false;
@@ -69,10 +93,10 @@ public record DeadLetterWait(Waiter waiter, MessageContainer target, Cause cause
             if (next == source) {
                 cycle = true;
             } else if (!waits.isEmpty() && followed.add(next)) {
-                reached.addAll(waits);
+                waits.forEach(each -> (each.rank() < minRank ? skipped : reached).add(each));
             }
         }
-        return cycle || followed.size() == MAX_QUEUES ? reached : List.of();
+        return cycle || followed.size() == MAX_QUEUES;
     }
 
     /** Returns this wait and the waits for growth that follow it, up to the first repetition. May be called on any loop. */

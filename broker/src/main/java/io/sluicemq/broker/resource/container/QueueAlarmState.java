@@ -1,13 +1,16 @@
 package io.sluicemq.broker.resource.container;
 
+import io.sluicemq.base.ConcurrentCounter;
 import io.sluicemq.base.SnapshotRef;
+import java.util.HashSet;
 import java.util.List;
+import java.util.Set;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
  * Whether a memory alarm blocks a queue's producers, and the state of its dead letters. The queue's loop writes it, and
- * any loop may read it.
+ * any loop may read it. Only the {@link #excess} is raised by other loops.
  */
 public final class QueueAlarmState {
 
@@ -16,6 +19,9 @@ public final class QueueAlarmState {
     private static final State CLEAR = new State(false, false, List.of());
 
     private final SnapshotRef<State> state = new SnapshotRef<>(CLEAR);
+    private final ConcurrentCounter excess = new ConcurrentCounter();
+    /** The queues whose limits have given way since this queue's last dead letter was admitted, or null. */
+    private @Nullable Set<QueueAlarmState> passed;
 
     /** Returns whether the queue exceeds its share of memory during an alarm. */
     public boolean blocksProducers() {
@@ -57,6 +63,30 @@ public final class QueueAlarmState {
     public void endWaits(DeadLetterWait.Waiter waiter) {
         if (!waits().isEmpty()) {
             publish(waits().stream().filter(each -> each.waiter() != waiter));
+        }
+    }
+
+    /** Returns how many dead letters have passed the queue's limits, less those of its own that have left since. */
+    long excess() {
+        return excess.sum();
+    }
+
+    /** The excess rises only on admission, because a dead letter may pass a limit repeatedly while another blocks it. */
+    void onLimitPassed(QueueAlarmState target) {
+        if (passed == null) {
+            passed = new HashSet<>();
+        }
+        passed.add(target);
+    }
+
+    /** Call when a dead letter of this queue has been admitted to its targets. */
+    public void onDeadLetterAdmitted() {
+        if (passed != null) {
+            passed.forEach(each -> each.excess.add(1));
+            passed = null;
+        }
+        if (excess() > 0) {
+            excess.add(-1);
         }
     }
 

@@ -118,7 +118,6 @@ record RandomTopology(Shape shape, List<Node> queues, List<Integer> entries, Lis
         List<AddressRule> limits = new ArrayList<>();
         int count = random.nextInt(2, 5);
         int withLengthLimit = random.nextInt(count);
-        // A cycle of address limits alone can deadlock if one is that of an exchange (see the known limitations).
         boolean everyAddress = random.nextInt(4) == 0;
         for (int i = 0; i < count; i++) {
             Map<String, Object> arguments = new HashMap<>(Map.of("x-dead-letter-strategy", "at-least-once"));
@@ -131,7 +130,7 @@ record RandomTopology(Shape shape, List<Node> queues, List<Integer> entries, Lis
             add(queues, "r.", arguments, List.of((i + 1) % count));
             if (everyAddress || i != withLengthLimit && random.nextInt(4) > 0) {
                 limits.add(AddressRule
-                        .of(everyAddress || random.nextBoolean() ? "r." + i : "xr." + (i + count - 1) % count)
+                        .of(random.nextBoolean() ? "r." + i : "xr." + (i + count - 1) % count)
                         .with(MAX_SIZE_MESSAGES, (long) oneOf(random, 5, 200))
                         .with(ADDRESS_FULL_POLICY, AddressFullPolicy.BLOCK));
             }
