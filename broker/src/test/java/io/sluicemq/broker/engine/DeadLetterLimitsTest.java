@@ -11,7 +11,6 @@ import io.sluicemq.api.consumer.Delivery.Outcome;
 import io.sluicemq.api.topology.TopologyOperations.BindingSpec;
 import io.sluicemq.broker.engine.TestBroker.RecordingCallback;
 import io.sluicemq.broker.engine.TestBroker.TestClient;
-import io.sluicemq.broker.queue.Queue;
 import io.sluicemq.broker.settings.AddressFullPolicy;
 import io.sluicemq.broker.settings.AddressRule;
 import io.sluicemq.broker.settings.AddressSettings;
@@ -187,7 +186,8 @@ class DeadLetterLimitsTest {
     @Test
     void shouldMoveACycleOfFullQueuesThatTheDeadLettersOfAnotherQueueEnter() {
         start(2, "a", "b");
-        client.declares("in", Map.of("x-dead-letter-exchange", "", "x-dead-letter-routing-key", "a", "x-message-ttl", 0));
+        client.declares("in",
+                Map.of("x-dead-letter-exchange", "", "x-dead-letter-routing-key", "a", "x-message-ttl", 0));
         client.declares("a", Map.of("x-dead-letter-exchange", "", "x-dead-letter-routing-key", "b"));
         client.declares("b", Map.of("x-dead-letter-exchange", "", "x-dead-letter-routing-key", "a"));
 

@@ -95,7 +95,7 @@ class RetryLoopTest {
         "length length length, 20, false",
         "length length, 2000, false", "length address, 20, false", "length address, 2000, true",
         "length exchange, 20, false", "address length, 20, false", "length address+length, 20, true",
-            "address length, 20, true", "exchange address exchange, 20, true"})
+        "address length, 20, true", "exchange address exchange, 20, true"})
     void shouldStopProducersDuringAnOutageAndDeliverEveryMessageAfterIt(String limits, int prefetch, boolean crash) {
         List<String> queues = List.of(limits.split(" "));
         declareLoop(queues);

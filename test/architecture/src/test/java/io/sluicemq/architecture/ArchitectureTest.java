@@ -134,7 +134,7 @@ class ArchitectureTest {
         ArchitectureRules.onlyFrom(queue, "enqueuePromised", broker + "transaction.CommitTask", proxy)
                 .check(ProductionCode.CLASSES);
         ArchitectureRules.onlyFrom(proxy, "enqueue",
-                broker + "flow.publish.PublishWriter", broker + "flow.deadletter.DeadLetterPublisher",
+                broker + "flow.publish.PublishWriter", broker + "flow.deadletter.DeadLetterRequest",
                 broker + "admin.notification.EventPublisher")
                 .check(ProductionCode.CLASSES);
         // These enqueue only after capacity has been reserved.
