@@ -127,7 +127,7 @@ final class GrowthAdmission {
 
     private boolean isAtCeiling(Queue target, Cause cause) {
         return cause == Cause.DISK && target.disk().isUserLimited()
-                || target.alarm().blocksProducers() && memory.holders().isReserveLow();
+                || target.alarm().blocksProducers() && memory.holders().isReserveHalfUsed();
     }
 
     void onJournalCapacity() {

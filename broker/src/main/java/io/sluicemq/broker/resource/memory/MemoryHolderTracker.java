@@ -220,6 +220,11 @@ public final class MemoryHolderTracker {
         return (long) (bytes * free * free);
     }
 
+    /** Returns whether at most half of the reserve is free. Usage then exceeds the ceiling of a lone user. */
+    public boolean isReserveHalfUsed() {
+        return freeSteps <= MemoryBudget.RESERVE_STEPS / 2;
+    }
+
     /** Returns whether at most a quarter of the reserve is free. */
     public boolean isReserveLow() {
         return freeSteps <= MemoryBudget.RESERVE_STEPS / 4;
