@@ -27,6 +27,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 /** At-least-once dead letters that meet length limits together with address limits or shares. */
 class DeadLetterLimitsTest {
 
+    private static final int MEMORY_BYTES = 1 << 20;
     private static final Map<String, Object> ONE_PLACE = Map.of("x-max-length", 1, "x-overflow", "reject-publish");
 
     private JournaledTestBroker broker;
@@ -124,6 +125,67 @@ class DeadLetterLimitsTest {
         client.does(() -> fromB.settle(Outcome.REJECTED));
 
         assertThat(pending("a") + pending("b")).isLessThan(2);
+    }
+
+    /**
+     * Fills the memory with publishes that wait for the queue "a", and then makes "a" and "b" dead-letter to each other.
+     *
+     * @param otherBytes the memory that other holders use meanwhile
+     */
+    private RecordingCallback<Void> closeCycleBehindBlockedPublishes(int loops, long otherBytes) {
+        broker = JournaledTestBroker.open(new JournaledTestBroker.Setup(loops).withMemory(MEMORY_BYTES)
+                .withAddressSettings(new AddressSettings(List.of(AddressRule.of("a").with(MAX_SIZE_MESSAGES, 2L)
+                        .with(ADDRESS_FULL_POLICY, AddressFullPolicy.BLOCK)))));
+        broker.engine.blockedPublishDisk().capacity(0);
+        client = broker.connect(0);
+        declare("a", "", "b", Map.of());
+        declare("b", "", "a", Map.of());
+        publish("a", "from a");
+        publish("a", "also from a");
+        publish("b", "from b");
+        List<Delivery> deliveries = List.of(client.gets("a"), client.gets("a"), client.gets("b"));
+        TestClient producer = broker.connect(loops - 1);
+        RecordingCallback<Void> first = producer.publishesConfirmed(message("", "a", "first"));
+        for (int i = 0; i < 20; i++) {
+            producer.publishesConfirmed(message("", "a", "x".repeat(MEMORY_BYTES / 16)));
+        }
+        useMemory(otherBytes);
+        client.does(() -> deliveries.forEach(each -> each.settle(Outcome.REJECTED)));
+        broker.advanceMillis(100);
+        return first;
+    }
+
+    private void useMemory(long deltaBytes) {
+        client.does(() -> broker.engine.context(0).memory().adjust(deltaBytes));
+        broker.advanceMillis(100);
+    }
+
+    private void assertThatConsumersUnblock(RecordingCallback<Void> confirm) {
+        assertThat(takeAll("b")).contains("from a");
+        for (int round = 0; round < 10 && (!confirm.done || pending("a") + pending("b") > 0); round++) {
+            takeAll("a");
+            takeAll("b");
+            broker.advanceMillis(100);
+        }
+        confirm.result();
+        assertThat(pending("a") + pending("b")).isZero();
+    }
+
+    @ParameterizedTest
+    @ValueSource(ints = {1, 2})
+    void shouldNotStopACycleForTheMemoryOfThePublishesThatWaitForIt(int loops) {
+        assertThatConsumersUnblock(closeCycleBehindBlockedPublishes(loops, 0));
+    }
+
+    @ParameterizedTest
+    @ValueSource(ints = {1, 2})
+    void shouldResumeAStoppedCycleWhenOnlyBlockedPublishesStillFillTheMemory(int loops) {
+        RecordingCallback<Void> confirm = closeCycleBehindBlockedPublishes(loops, MEMORY_BYTES / 2);
+        assertThat(pending("a") + pending("b")).isEqualTo(3);
+
+        useMemory(-MEMORY_BYTES / 2);
+
+        assertThatConsumersUnblock(confirm);
     }
 
     /** Rejects whatever the queues "a" and "b" deliver, while a producer publishes to the exchange of a queue. */

@@ -127,7 +127,7 @@ final class GrowthAdmission {
 
     private boolean isAtCeiling(Queue target, Cause cause) {
         return cause == Cause.DISK && target.disk().isUserLimited()
-                || target.alarm().blocksProducers() && memory.holders().isReserveHalfUsed();
+                || target.alarm().blocksProducers() && memory.holders().stopsCycles();
     }
 
     void onJournalCapacity() {

@@ -152,6 +152,10 @@ public final class InputBudget {
         return account;
     }
 
+    long usedBytes() {
+        return usedBytes;
+    }
+
     /** Whether half of the budget is used, so that input which may stay for long should go to the journal at once. */
     public boolean isTight() {
         return usedBytes > limitBytes / 2;

@@ -37,6 +37,7 @@ public final class LoopMemoryTracker {
     private Runnable usageListener = () -> {};
     private long unreportedBytes;
     private long unreportedLargeBytes;
+    private long reportedInputBytes;
 
     LoopMemoryTracker(
             MemoryBudget budget, Loop loop, Collection<? extends MessageContainer> queues, LoopCounters counters,
@@ -172,12 +173,14 @@ public final class LoopMemoryTracker {
     }
 
     private void report() {
-        if (unreportedBytes != 0 || unreportedLargeBytes != 0) {
+        long inputBytes = input.usedBytes() - reportedInputBytes;
+        if (unreportedBytes != 0 || unreportedLargeBytes != 0 || inputBytes != 0) {
             long bytes = unreportedBytes;
             long largeBytes = unreportedLargeBytes;
             unreportedBytes = 0;
             unreportedLargeBytes = 0;
-            budget.changed(loop, bytes, largeBytes);
+            reportedInputBytes += inputBytes;
+            budget.changed(loop, bytes, largeBytes, inputBytes);
         }
     }
 
@@ -209,8 +212,8 @@ public final class LoopMemoryTracker {
         tight = nowTight;
     }
 
-    void onPressureChanged(boolean nowLow, boolean blocking, int freeSteps) {
-        holders.onAlarmChanged(blocking, freeSteps);
+    void onPressureChanged(boolean nowLow, boolean blocking, int freeSteps, boolean stopsCycles) {
+        holders.onAlarmChanged(blocking, freeSteps, stopsCycles);
         if (low != nowLow) {
             low = nowLow;
             // Use a separate task: the caller may be a queue in the middle of an update.

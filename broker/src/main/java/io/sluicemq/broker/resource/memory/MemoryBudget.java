@@ -74,11 +74,15 @@ public final class MemoryBudget {
     private @Nullable UnsentMessageBudget unsent;
     private long usedBytes;
     private long largeBytes;
+    /** The part of the usage that is not yet in a queue; see {@link InputBudget}. */
+    private long inputBytes;
     /** Whether queues must page out. */
     private boolean low;
     private boolean blocking;
     /** The free part of the reserve; 0 blocks all producers. */
     private int freeSteps = RESERVE_STEPS;
+    /** See {@link MemoryHolderTracker#stopsCycles}. */
+    private boolean stopsCycles;
     private boolean tight;
     private long blockingSinceNanos;
     private boolean alarmLogged;
@@ -149,14 +153,15 @@ public final class MemoryBudget {
     }
 
     /** Reports a change in usage from the caller's loop, {@code here}. */
-    void changed(Loop here, long delta, long largeDelta) {
-        here.send(home, () -> add(delta, largeDelta));
+    void changed(Loop here, long delta, long largeDelta, long inputDelta) {
+        here.send(home, () -> add(delta, largeDelta, inputDelta));
     }
 
-    private void add(long delta, long largeDelta) {
+    private void add(long delta, long largeDelta, long inputDelta) {
         usedBytes += delta;
         publishedBytes.add(delta);
         largeBytes += largeDelta;
+        inputBytes += inputDelta;
         if (tight != usedBytes > limits.tightBytes()) {
             tight = !tight;
             boolean now = tight;
@@ -166,15 +171,17 @@ public final class MemoryBudget {
         }
         boolean wasLow = low;
         boolean wasBlocking = blocking;
+        boolean stoppedCycles = stopsCycles;
         int previousSteps = freeSteps;
         low = usedBytes > (wasLow ? limits.resumeBytes() : limits.alarmBytes());
         long countedBytes = usedBytes - Math.min(largeBytes, limits.overshootBytes());
         blocking = countedBytes > (wasBlocking ? limits.resumeBytes() : limits.alarmBytes());
         freeSteps = blocking ? freeSteps(budgetBytes - countedBytes) : RESERVE_STEPS;
+        stopsCycles = freeSteps <= RESERVE_STEPS / 2 && usedBytes - inputBytes > limits.tightBytes();
         if (wasLow || low) {
             unsent().startReads();
         }
-        if (low == wasLow && blocking == wasBlocking && freeSteps == previousSteps) {
+        if (low == wasLow && blocking == wasBlocking && freeSteps == previousSteps && stopsCycles == stoppedCycles) {
             return;
         }
         if (blocking && !wasBlocking) {
@@ -260,7 +267,8 @@ public final class MemoryBudget {
             boolean nowLow = low;
             boolean nowBlocking = blocking;
             int nowFreeSteps = freeSteps;
-            home.send(memory.loop(), () -> memory.onPressureChanged(nowLow, nowBlocking, nowFreeSteps));
+            boolean nowStopsCycles = stopsCycles;
+            home.send(memory.loop(), () -> memory.onPressureChanged(nowLow, nowBlocking, nowFreeSteps, nowStopsCycles));
         }
     }
 

@@ -53,7 +53,8 @@ public final class MemoryHolderTracker {
     private Consumer<LargestHolders> sessionsOnDisk = _ -> {};
     private Consumer<ObjLongConsumer<Holder>> sessionUsage = _ -> {};
     private int freeSteps = MemoryBudget.RESERVE_STEPS;
-    private boolean stepsChanged;
+    private boolean stopsCycles;
+    private boolean pressureChanged;
     private long scannedShareBytes = Long.MAX_VALUE;
     private boolean alarm;
     private final OneShotTimer scanTimer;
@@ -101,8 +102,9 @@ public final class MemoryHolderTracker {
         return largest.list();
     }
 
-    void onAlarmChanged(boolean active, int nowFreeSteps) {
-        stepsChanged |= freeSteps != nowFreeSteps;
+    void onAlarmChanged(boolean active, int nowFreeSteps, boolean nowStopsCycles) {
+        pressureChanged |= freeSteps != nowFreeSteps || stopsCycles != nowStopsCycles;
+        stopsCycles = nowStopsCycles;
         freeSteps = nowFreeSteps;
         if (alarm != active) {
             alarm = active;
@@ -186,11 +188,11 @@ public final class MemoryHolderTracker {
         if (share < scannedShareBytes) {
             loop.execute(pageOut);
         }
-        if (stepsChanged || (samplesChanged && budget.transactionBytes().sum() > MIN_TRANSACTION_SHARE_BYTES)) {
+        if (pressureChanged || (samplesChanged && budget.transactionBytes().sum() > MIN_TRANSACTION_SHARE_BYTES)) {
             refreshSessions();
         }
         scannedShareBytes = share;
-        stepsChanged = false;
+        pressureChanged = false;
         reportUsage.run(); // with blocked producers, no further change may follow a small release that ends the alarm
     }
 
@@ -220,9 +222,13 @@ public final class MemoryHolderTracker {
         return (long) (bytes * free * free);
     }
 
-    /** Returns whether at most half of the reserve is free. Usage then exceeds the ceiling of a lone user. */
-    public boolean isReserveHalfUsed() {
-        return freeSteps <= MemoryBudget.RESERVE_STEPS / 2;
+    /**
+     * Returns whether a queue's share holds even in a cycle of dead letters. That requires that at most half of the reserve
+     * is free, so that usage exceeds the ceiling of a lone user. More than half of the budget must also be in use without
+     * the input, because blocked publishes may be waiting for the cycle and would then never release their memory.
+     */
+    public boolean stopsCycles() {
+        return stopsCycles;
     }
 
     /** Returns whether at most a quarter of the reserve is free. */
