@@ -6,6 +6,8 @@ import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.consumer.Delivery;
 import io.sluicemq.api.topology.TopologyOperations.QueueStatus;
 import io.sluicemq.base.resource.Resource;
+import io.sluicemq.broker.engine.BrokerEngine;
+import io.sluicemq.broker.engine.EngineInspector;
 import io.sluicemq.broker.settings.AddressRule;
 import java.time.Duration;
 import java.util.List;
@@ -85,10 +87,18 @@ final class DeferralWorkload extends FeatureWorkload {
         return next;
     }
 
+    /** A request is not deferred while an alarm blocks it (decision 0235), which begins at its queue's share. */
+    private boolean awaitsMemory() {
+        BrokerEngine engine = simulation.broker().engine;
+        return engine.resources().usage().stream()
+                .anyMatch(each -> each.resource() == Resource.MESSAGE_MEMORY && each.used() >= each.capacity())
+                || new EngineInspector(engine).waiting().stream()
+                        .anyMatch(each -> each.awaitsAlarm() && each.queues().contains(queues.getFirst()));
+    }
+
     @Override
     void verify() {
-        if (unconfirmed > 0 && simulation.broker().engine.resources().usage().stream()
-                .anyMatch(each -> each.resource() == Resource.MESSAGE_MEMORY && each.used() >= each.capacity())) {
+        if (unconfirmed > 0 && awaitsMemory()) {
             return; // the later workloads free their memory for the next verification
         }
         unless(unconfirmed == 0, "%d blocked publishes were not deferred", unconfirmed);
