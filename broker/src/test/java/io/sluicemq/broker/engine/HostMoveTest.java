@@ -16,6 +16,7 @@ import io.sluicemq.broker.engine.JournaledTestBroker.Setup;
 import io.sluicemq.broker.engine.TestBodies.Download;
 import io.sluicemq.broker.engine.TestBodies.Upload;
 import io.sluicemq.broker.engine.TestBroker.TestClient;
+import io.sluicemq.broker.feature.move.HostImport;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.HashSet;
@@ -387,6 +388,24 @@ class HostMoveTest {
                 drain();
             }
         }).hasCauseInstanceOf(IllegalStateException.class).hasMessageContaining("running out of disk space");
+    }
+
+    @Test
+    void shouldRefuseAnImportThatNeedsMoreThanHalfOfTheMemory() {
+        List<String> texts = IntStream.range(0, 100).mapToObj(String::valueOf).toList();
+        fill(texts);
+        List<byte[]> pieces = freezeAndExport();
+        JournaledTestBroker target = JournaledTestBroker.open(new Setup(2).withMemory(4 << 10));
+        target.await(storeOf(target).delete("/"));
+        VirtualHostStore.Import copy = storeOf(target).beginImport("/", 1, 1);
+
+        assertThatThrownBy(() -> pieces.forEach(piece -> target.await(copy.write(piece))))
+                .hasRootCauseInstanceOf(HostImport.MemoryLimitException.class);
+
+        copy.close();
+        target.settle();
+        assertThat(target.messageBytes()).isZero();
+        assertThat(storeOf(target).copies()).isEmpty();
     }
 
     @Test

@@ -55,7 +55,7 @@ public record SimulationProfile(
                 oneOf(random, 16, 400, 3000));
     }
 
-    SimulationProfile withMemoryBytes(long bytes) {
+    public SimulationProfile withMemoryBytes(long bytes) {
         return new SimulationProfile(loops, clients, journal, bytes, publish, settle, consume, transact, topology,
                 disturb, audit, loopTurns, workerTurns, maxBodyBytes);
     }

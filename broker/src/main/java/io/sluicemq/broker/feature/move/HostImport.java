@@ -50,6 +50,15 @@ public final class HostImport implements VirtualHostStore.Import {
         CompletableFuture<Void> install(UUID secret, JournalReplayer state);
     }
 
+    /** The cause of the failure of an import that needs more than half of the message memory. */
+    public static final class MemoryLimitException extends IllegalStateException {
+        private static final long serialVersionUID = 1;
+
+        MemoryLimitException(long neededBytes) {
+            super("the import needs " + neededBytes + " bytes, which is more than half of limits.message-memory");
+        }
+    }
+
     private final String name;
     private final LoopStorage storage;
     private final LoopMemoryTracker memory;
@@ -277,8 +286,7 @@ public final class HostImport implements VirtualHostStore.Import {
     private void charge(long positionBytes) {
         long bytes = entryBytes + positionBytes;
         if (bytes > memory.budget().budgetBytes() / 2) {
-            throw new IllegalStateException(
-                    "the import needs " + bytes + " bytes, which is more than half of limits.message-memory");
+            throw new MemoryLimitException(bytes);
         }
         memory.adjustLater(bytes - chargedBytes);
         chargedBytes = bytes;

@@ -7,6 +7,7 @@ import io.sluicemq.api.admin.HistoryQuery;
 import io.sluicemq.api.admin.MessageTrace;
 import io.sluicemq.api.admin.OperationRejectedException;
 import io.sluicemq.api.placement.VirtualHostStore;
+import io.sluicemq.broker.feature.move.HostImport;
 import io.sluicemq.broker.settings.AddressConfigKeys;
 import io.sluicemq.broker.settings.AddressRule;
 import io.sluicemq.broker.settings.AddressSettings;
@@ -39,6 +40,8 @@ public final class FeatureSimulation {
 
     /** Longer than every timeout that a workload configures. */
     private static final long QUIET_NANOS = 300_000_000;
+    /** With this much message memory, the broker must refuse neither a search of the history nor an import. */
+    private static final long AMPLE_MEMORY_BYTES = 1 << 20;
 
     final RandomGenerator random;
     final SimulationProfile profile;
@@ -138,7 +141,8 @@ public final class FeatureSimulation {
             return await(broker(), broker().engine.operations(null).trace(MessageOperationWorkload.OPERATOR, "/",
                     new HistoryQuery(Set.of(), "", 0, Long.MAX_VALUE, "", 100))).messages();
         } catch (CompletionException e) {
-            if (profile.memoryBytes() < 1 << 20 && e.getCause() instanceof OperationRejectedException rejected
+            if (profile.memoryBytes() < AMPLE_MEMORY_BYTES
+                    && e.getCause() instanceof OperationRejectedException rejected
                     && rejected.error() instanceof BrokerError.Unavailable) {
                 return List.of();
             }
@@ -153,8 +157,12 @@ public final class FeatureSimulation {
     }
 
     private void open(long nowNanos) {
+        open(nowNanos, profile);
+    }
+
+    private void open(long nowNanos, SimulationProfile plan) {
         try {
-            broker = new SimulatedBroker(disk, profile, config -> config.withAddressSettings(settings()), loop -> loop,
+            broker = new SimulatedBroker(disk, plan, config -> config.withAddressSettings(settings()), loop -> loop,
                     nowNanos, new SplittableRandom(random.nextLong()));
         } catch (IOException e) {
             throw new UncheckedIOException(e);
@@ -259,19 +267,33 @@ public final class FeatureSimulation {
         source.driveUntil(() -> false, 20 * QUIET_NANOS);
         pieces.endPass();
         generation++;
+        try {
+            importInto(profile, pieces.all(), epoch);
+        } catch (CompletionException e) {
+            if (profile.memoryBytes() >= AMPLE_MEMORY_BYTES
+                    || !(e.getCause().getCause() instanceof HostImport.MemoryLimitException)) {
+                throw e;
+            }
+            // The positions in one index block can exceed half of the smallest budgets. An operator would add memory.
+            importInto(profile.withMemoryBytes(AMPLE_MEMORY_BYTES), pieces.all(), epoch);
+        }
+        workloads.forEach(FeatureWorkload::connect);
+    }
+
+    /** Replaces the broker with one that has an empty disk, and activates the exported virtual host there. */
+    private void importInto(SimulationProfile target, List<byte[]> pieces, long epoch) {
         disk = new SimulatedDisk();
-        open(nanoTime() + 5_000_000);
+        open(nanoTime() + 5_000_000, target);
         VirtualHostStore to = broker().engine.virtualHostStore(Runnable::run);
         await(broker(), to.delete("/"));
         VirtualHostStore.Import copy = to.beginImport("/", epoch, epoch);
-        for (byte[] piece : pieces.all()) {
+        for (byte[] piece : pieces) {
             int split = random.nextInt(piece.length);
             await(broker(), copy.write(Arrays.copyOf(piece, split)));
             await(broker(), copy.write(Arrays.copyOfRange(piece, split, piece.length)));
         }
         await(broker(), copy.finish());
         await(broker(), to.activate("/", epoch));
-        workloads.forEach(FeatureWorkload::connect);
     }
 
     static <T> T await(SimulatedBroker broker, CompletableFuture<T> step) {
