@@ -3,13 +3,17 @@ package io.sluicemq.adminapi;
 import com.fasterxml.jackson.annotation.JsonSetter;
 import com.fasterxml.jackson.annotation.Nulls;
 import java.util.List;
+import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
+import tools.jackson.core.filter.FilteringGeneratorDelegate;
+import tools.jackson.core.filter.TokenFilter;
 import tools.jackson.databind.DeserializationFeature;
 import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.ObjectWriter;
 import tools.jackson.databind.PropertyNamingStrategies;
 import tools.jackson.databind.json.JsonMapper;
 import tools.jackson.databind.node.ObjectNode;
+import tools.jackson.databind.util.TokenBuffer;
 
 /**
  * Binds the records of the admin API to JSON. A component's field is its name in snake case, with {@code vhost} for
@@ -54,6 +58,22 @@ public final class RecordJson {
     /** Like {@link #bytes}, as a tree. */
     public static JsonNode tree(Object value) {
         return value instanceof JsonNode json ? json : MAPPER.valueToTree(value);
+    }
+
+    /** Returns the tree of an object with only the given top-level fields, which is much cheaper than the whole tree. */
+    public static ObjectNode fields(Object value, Predicate<String> included) {
+        TokenFilter filter = new TokenFilter() {
+            @Override
+            public @Nullable TokenFilter includeProperty(String name) {
+                return included.test(name) ? INCLUDE_ALL : null;
+            }
+        };
+        try (TokenBuffer tokens = TokenBuffer.forGeneration()) {
+            MAPPER.writeValue(
+                    new FilteringGeneratorDelegate(tokens, filter, TokenFilter.Inclusion.INCLUDE_ALL_AND_PATH, true),
+                    value);
+            return MAPPER.readTree(tokens.asParser()) instanceof ObjectNode object ? object : MAPPER.createObjectNode();
+        }
     }
 
     public static ObjectNode write(Record value) {

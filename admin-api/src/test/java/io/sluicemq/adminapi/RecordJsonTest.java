@@ -18,6 +18,7 @@ import io.sluicemq.api.admin.ResourceHolderView;
 import io.sluicemq.api.admin.XaBranchView;
 import io.sluicemq.api.session.XaId;
 import java.util.List;
+import java.util.Set;
 import org.junit.jupiter.api.Test;
 import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.json.JsonMapper;
@@ -83,6 +84,17 @@ class RecordJsonTest {
         assertThat(RecordJson.write(XaBranchInfo.of(branch)))
                 .hasToString("{\"vhost\":\"/\",\"xid\":\"" + xid + "\",\"user\":\"u\","
                         + "\"state\":\"prepared\",\"age_ms\":1,\"sends\":2,\"acknowledgements\":3,\"queues\":[\"q\"]}");
+    }
+
+    @Test
+    void shouldWriteOnlyTheIncludedTopLevelFields() {
+        WhyReport report = report(0.3);
+        // The nested objects of "addresses" have a field "waiting" too.
+        Set<String> included = Set.of("omitted", "waits", "resource_alarm", "waiting");
+
+        assertThat(RecordJson.fields(report, included::contains)).isEqualTo(RecordJson.write(report).retain(included));
+        assertThat(RecordJson.fields(report, _ -> true)).isEqualTo(RecordJson.write(report));
+        assertThat(RecordJson.fields(report, _ -> false)).hasToString("{}");
     }
 
     @Test

@@ -127,13 +127,15 @@ public record QueueHttpRoutes(BrokerAdmin broker, BrokerSnapshotCache snapshots,
 
     /** Keeps only the sort key of each queue, then fetches full statistics for the requested page. */
     private ListResponse<QueueInfo> list(ApiRequest call, List<String> hosts) {
-        // Monitoring tools request a few columns of many queues, and matching the policies is the expensive part of a row.
+        // Monitoring tools request a few columns of many queues, and the policies and the verdict are the expensive parts.
         ColumnSelection columns = call.part() == null ? ColumnSelection.of(call) : ColumnSelection.ALL;
         boolean policies =
                 Stream.of("policy", "operator_policy", "effective_policy_definition").anyMatch(columns::includes);
-        QueueHealth health = QueueHealth.of(call, snapshots, server);
+        Function<QueueView, List<String>> problems =
+                columns.includes("problems") ? QueueHealth.of(call, snapshots, server)::problemsOf : _ -> List.of();
         Function<QueueView, QueueInfo> row =
-                queue -> info(call, queue, health, policies ? policiesOf(queue) : NO_POLICIES, null, null);
+                queue -> info(call, queue, problems.apply(queue), policies ? policiesOf(queue) : NO_POLICIES, null,
+                        null);
         boolean internal = call.flag("internal");
         String sort = call.query("sort");
         if (sort == null || BY_DEFINITION.hasKey(sort)) {
@@ -165,7 +167,8 @@ public record QueueHttpRoutes(BrokerAdmin broker, BrokerSnapshotCache snapshots,
         List<ConsumerInfo> consumers = call.await(broker.consumers(List.of(info))).stream()
                 .filter(consumer -> ConnectionHttpRoutes.showsConnectionsOf(call, consumer.userId()))
                 .map(ConsumerInfo::of).toList();
-        return info(call, found.getFirst(), QueueHealth.of(call, snapshots, server), policiesOf(found.getFirst()),
+        QueueView queue = found.getFirst();
+        return info(call, queue, QueueHealth.of(call, snapshots, server).problemsOf(queue), policiesOf(queue),
                 Subscription.topicsOf(broker, info), consumers);
     }
 
@@ -175,7 +178,7 @@ public record QueueHttpRoutes(BrokerAdmin broker, BrokerSnapshotCache snapshots,
                 .filter(each -> QueueArguments.isShown(call, info, each.name())).map(SettingInfo::of).toList();
     }
 
-    private QueueInfo info(ApiRequest call, QueueView queue, QueueHealth health,
+    private QueueInfo info(ApiRequest call, QueueView queue, List<String> problems,
             ProvisioningAdmin.AppliedPolicies policies, @Nullable List<String> topics,
             @Nullable List<ConsumerInfo> consumers) {
         QueueDescriptor descriptor = queue.descriptor();
@@ -183,7 +186,7 @@ public record QueueHttpRoutes(BrokerAdmin broker, BrokerSnapshotCache snapshots,
         return new QueueInfo(queue.name(), descriptor.virtualHost(), spec.type(), offsets(queue), server.nodeName(),
                 spec.durable(), spec.autoDelete(), spec.exclusive(), owner(call, descriptor),
                 spec.arguments().containsKey(QueueSpec.AUTO_CREATED), descriptor.describeSubscription(),
-                QueueArguments.json(call, descriptor), health.problemsOf(queue), policies.policy(),
+                QueueArguments.json(call, descriptor), problems, policies.policy(),
                 policies.operatorPolicy(), ApiJson.map(policies.definition()), queue.state(), queue.paused(),
                 queue.consumers(), queue.dueMessages(), queue.readyMessages(), queue.unsettledMessages(),
                 queue.delayedMessages(), queue.deferredMessages(), queue.pendingDeadLetters(), queue.bytes(),

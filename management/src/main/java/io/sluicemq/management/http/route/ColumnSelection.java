@@ -35,7 +35,12 @@ public record ColumnSelection(List<String[]> paths) {
 
     /** Returns whether the selection includes any part of a top-level field. */
     public boolean includes(String field) {
-        return paths.isEmpty() || paths.stream().anyMatch(names -> names[0].equals(field));
+        for (String[] names : paths) {
+            if (names[0].equals(field)) {
+                return true;
+            }
+        }
+        return paths.isEmpty();
     }
 
     /** Ignores columns that the row does not have. */
@@ -43,7 +48,7 @@ public record ColumnSelection(List<String[]> paths) {
         if (paths.isEmpty()) {
             return row;
         }
-        ObjectNode whole = (ObjectNode) RecordJson.tree(row);
+        ObjectNode whole = row instanceof ObjectNode tree ? tree : RecordJson.fields(row, this::includes);
         ObjectNode result = ApiJson.object();
         for (String[] names : paths) {
             copy(whole, result, names, 0);
