@@ -48,7 +48,7 @@ public record ColumnSelection(List<String[]> paths) {
         if (paths.isEmpty()) {
             return row;
         }
-        ObjectNode whole = row instanceof ObjectNode tree ? tree : RecordJson.fields(row, this::includes);
+        ObjectNode whole = row instanceof Record item ? RecordJson.fields(item, this::includes) : (ObjectNode) row;
         ObjectNode result = ApiJson.object();
         for (String[] names : paths) {
             copy(whole, result, names, 0);
