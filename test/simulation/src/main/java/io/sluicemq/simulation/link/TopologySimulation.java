@@ -2,6 +2,7 @@ package io.sluicemq.simulation.link;
 
 import static io.sluicemq.simulation.InvariantViolationError.unless;
 import static io.sluicemq.simulation.SimulationProfile.oneOf;
+import static java.util.stream.Collectors.toSet;
 
 import io.sluicemq.api.admin.Counter;
 import io.sluicemq.api.consumer.Delivery.Outcome;
@@ -28,6 +29,7 @@ import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import java.util.TreeSet;
 import java.util.concurrent.TimeUnit;
 import java.util.function.BooleanSupplier;
 
@@ -368,9 +370,22 @@ public final class TopologySimulation extends SimulatedBrokers {
             topology.queues().forEach(queue -> site.user.delete(queue.name()));
         }
         awaitResponses();
+        deleteDivertTargets();
         await("deleted queues keep memory or records", () -> sites.stream()
                 .allMatch(site -> site.inspector.counters().messageBytes() == 0
                         && site.node.journal().segmentUsage().stream().allMatch(each -> each.retainedRecords() == 0)));
         checkOperations();
+    }
+
+    /** The broker creates the deleted target of a divert again, and a dead letter in flight can still arrive there. */
+    private void deleteDivertTargets() {
+        Set<String> targets = new TreeSet<>(new RoutingRules(topology.diverts(), List.of()).targetQueues().toList());
+        await("the remaining queues are not the targets of the diverts", () -> sites.stream().allMatch(
+                site -> targets.equals(site.inspector.queues().stream().map(Queue::name).collect(toSet()))));
+        for (Site site : sites) {
+            site.node.setLimits(new AddressSettings(topology.limits()));
+            targets.forEach(site.user::delete);
+        }
+        awaitResponses();
     }
 }

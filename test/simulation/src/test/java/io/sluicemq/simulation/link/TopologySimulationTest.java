@@ -21,4 +21,9 @@ class TopologySimulationTest {
         assertThat(events).containsKeys("bystander's confirm", "copy", "disk above 75%", "waiting dead letters",
                 "retried message");
     }
+
+    @Test
+    void shouldFreeDeadLettersThatArriveInTheRecreatedTargetOfADivert() {
+        assertThat(TopologySimulation.run(1798715475, 600, new TreeMap<>())).isNull();
+    }
 }
