@@ -434,7 +434,7 @@ class DeadLetterRoutingTest {
         client.declaresDurable("q", to("q"));
         client.publishes(persistent("", "q", "m"));
         Delivery delivery = client.gets("q");
-        client.does(() -> client.producers().addBufferedBytes((1L << 40) + 1));
+        client.does(() -> broker.engine.context(0).memory().adjust((1L << 40) + 1));
         exceedShare("q", true);
 
         client.does(() -> delivery.settle(Outcome.REJECTED));
