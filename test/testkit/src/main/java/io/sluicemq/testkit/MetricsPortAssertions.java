@@ -11,7 +11,7 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 
-/** What {@code http.metrics-port} must do in every kind of process. No request has a login. */
+/** Assertions on {@code http.metrics-port} for every kind of process. All requests are unauthenticated. */
 public final class MetricsPortAssertions {
 
     private static final Duration TIMEOUT = Duration.ofSeconds(60);

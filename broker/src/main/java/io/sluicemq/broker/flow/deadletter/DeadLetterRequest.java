@@ -43,7 +43,7 @@ final class DeadLetterRequest extends MessageAdmissionRequest {
     private static final String LENGTH_LIMITS = "the length limits of its targets";
     private static final boolean[] NOT_ADMITTED = {};
 
-    /** What the dead letters of one virtual host share on one loop. */
+    /** The services that all dead letters of one virtual host use on one event loop. */
     record Context(RoutingView host, LoopStorage storage, LoopMemoryTracker memory, LoopMetrics metrics,
             AdmissionController admission, DeadLetterRouter router, DeadLetterPublisher publisher) {}
 
