@@ -204,17 +204,20 @@ class MetricsEndpointIT {
                     channel.basicPublish("", name, null, new byte[10]);
                 }
             }
+            // The rankings by rate and by age depend on timing. The ranking by length gets at least two of the five
+            // series: the longest queue, and the first by name of those with 19 messages.
+            channel.basicPublish("", "q.199", null, new byte[10]);
             channel.waitForConfirmsOrDie(30_000);
 
             http.awaitMetrics(scrape -> {
-                assertThat(scrape.value("sluicemq_messages_published_total")).isEqualTo(1_900);
-                assertThat(total(scrape, "sluicemq_queue_messages")).isEqualTo(1_900);
+                assertThat(scrape.value("sluicemq_messages_published_total")).isEqualTo(1_901);
+                assertThat(total(scrape, "sluicemq_queue_messages")).isEqualTo(1_901);
                 assertThat(scrape.value("sluicemq_queues")).isEqualTo(200);
                 assertThat(scrape.value("sluicemq_queues_aggregated")).isEqualTo(195);
                 assertThat(scrape.seriesOf("sluicemq_queue_consumers")).hasSize(6);
                 assertThat(scrape.seriesOf("sluicemq_queue_consumers"))
                         .filteredOn(each -> each.contains("q.019") || each.contains("q.199")).hasSize(2);
-                assertThat(total(scrape, "sluicemq_queue_published_total")).isEqualTo(1_900);
+                assertThat(total(scrape, "sluicemq_queue_published_total")).isEqualTo(1_901);
             });
         }
     }
