@@ -16,7 +16,7 @@ import io.sluicemq.broker.engine.JournaledTestBroker.Setup;
 import io.sluicemq.broker.engine.TestBodies.Download;
 import io.sluicemq.broker.engine.TestBodies.Upload;
 import io.sluicemq.broker.engine.TestBroker.TestClient;
-import io.sluicemq.broker.feature.move.HostImport;
+import io.sluicemq.broker.feature.move.MoveMemoryLimitException;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.HashSet;
@@ -400,7 +400,7 @@ class HostMoveTest {
         VirtualHostStore.Import copy = storeOf(target).beginImport("/", 1, 1);
 
         assertThatThrownBy(() -> pieces.forEach(piece -> target.await(copy.write(piece))))
-                .hasRootCauseInstanceOf(HostImport.MemoryLimitException.class);
+                .hasRootCauseInstanceOf(MoveMemoryLimitException.class);
 
         copy.close();
         target.settle();

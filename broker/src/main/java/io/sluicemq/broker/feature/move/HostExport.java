@@ -204,7 +204,7 @@ final class HostExport implements VirtualHostStore.Export {
         chargedBytes = bytes;
         long growing = Math.max(previous.heapBytes(), snapshot == null ? 0 : snapshot.cursor().heapBytes());
         if (growing > memory.budget().budgetBytes()) {
-            throw new IllegalStateException(
+            throw new MoveMemoryLimitException(
                     "the export needs " + growing + " bytes, which is more than limits.message-memory");
         }
     }

@@ -50,15 +50,6 @@ public final class HostImport implements VirtualHostStore.Import {
         CompletableFuture<Void> install(UUID secret, JournalReplayer state);
     }
 
-    /** The cause of the failure of an import that needs more than half of the message memory. */
-    public static final class MemoryLimitException extends IllegalStateException {
-        private static final long serialVersionUID = 1;
-
-        MemoryLimitException(long neededBytes) {
-            super("the import needs " + neededBytes + " bytes, which is more than half of limits.message-memory");
-        }
-    }
-
     private final String name;
     private final LoopStorage storage;
     private final LoopMemoryTracker memory;
@@ -286,7 +277,8 @@ public final class HostImport implements VirtualHostStore.Import {
     private void charge(long positionBytes) {
         long bytes = entryBytes + positionBytes;
         if (bytes > memory.budget().budgetBytes() / 2) {
-            throw new MemoryLimitException(bytes);
+            throw new MoveMemoryLimitException(
+                    "the import needs " + bytes + " bytes, which is more than half of limits.message-memory");
         }
         memory.adjustLater(bytes - chargedBytes);
         chargedBytes = bytes;

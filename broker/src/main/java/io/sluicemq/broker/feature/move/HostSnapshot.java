@@ -312,7 +312,7 @@ final class HostSnapshot {
             unstoredEntries++;
             if (keepsPositions()) {
                 if (unstoredEntries * POSITION_BYTES > host.config().memoryBudgetBytes()) {
-                    throw new IllegalStateException("the export needs more than limits.message-memory");
+                    throw new MoveMemoryLimitException("the export needs more than limits.message-memory");
                 }
                 cursor.records().add(position, 0);
                 range.accept(position);

@@ -7,7 +7,7 @@ import io.sluicemq.api.admin.HistoryQuery;
 import io.sluicemq.api.admin.MessageTrace;
 import io.sluicemq.api.admin.OperationRejectedException;
 import io.sluicemq.api.placement.VirtualHostStore;
-import io.sluicemq.broker.feature.move.HostImport;
+import io.sluicemq.broker.feature.move.MoveMemoryLimitException;
 import io.sluicemq.broker.settings.AddressConfigKeys;
 import io.sluicemq.broker.settings.AddressRule;
 import io.sluicemq.broker.settings.AddressSettings;
@@ -40,7 +40,7 @@ public final class FeatureSimulation {
 
     /** Longer than every timeout that a workload configures. */
     private static final long QUIET_NANOS = 300_000_000;
-    /** With this much message memory, the broker must refuse neither a search of the history nor an import. */
+    /** With this much message memory, the broker must refuse neither a search of the history nor a move. */
     private static final long AMPLE_MEMORY_BYTES = 1 << 20;
 
     final RandomGenerator random;
@@ -112,11 +112,7 @@ public final class FeatureSimulation {
             verify();
             checkNothingRetained();
         } catch (RuntimeException | AssertionError e) {
-            Throwable cause = e;
-            while (cause.getCause() != null) {
-                cause = cause.getCause();
-            }
-            throw new AssertionError("FAILED: seed " + seed + ", step " + step + ": " + cause + "\n  " + profile
+            throw new AssertionError("FAILED: seed " + seed + ", step " + step + ": " + rootCause(e) + "\n  " + profile
                     + "\n  repeat with: test/run simulate --features --seed " + seed + " --steps " + steps, e);
         }
     }
@@ -179,7 +175,13 @@ public final class FeatureSimulation {
 
     private void step() {
         if (export != null && !broker().hasFailed()) {
-            export.poll(random);
+            try {
+                export.poll(random);
+            } catch (CompletionException e) {
+                requireRefusalForMemory(e);
+                export.close();
+                export = null;
+            }
         }
         if (broker().hasFailed() ? random.nextInt(30) == 0 : random.nextInt(100) == 0) {
             injectFault();
@@ -255,10 +257,33 @@ public final class FeatureSimulation {
         SimulatedBroker source = broker();
         SimulatedExport pieces = export == null ? new SimulatedExport(source) : export;
         export = null;
-        pieces.endPass();
         long epoch = generation + 1;
-        source.expectClientFailures();
         VirtualHostStore from = source.engine.virtualHostStore(Runnable::run);
+        try {
+            freezeAndExport(from, pieces, epoch);
+        } catch (CompletionException e) {
+            requireRefusalForMemory(e);
+            // The source of a cancelled move must still have everything.
+            pieces.close();
+            await(source, from.activate("/", epoch));
+            crash();
+            return;
+        }
+        generation++;
+        try {
+            importInto(profile, pieces.all(), epoch);
+        } catch (CompletionException e) {
+            requireRefusalForMemory(e);
+            // An operator would add memory.
+            importInto(profile.withMemoryBytes(AMPLE_MEMORY_BYTES), pieces.all(), epoch);
+        }
+        workloads.forEach(FeatureWorkload::connect);
+    }
+
+    private void freezeAndExport(VirtualHostStore from, SimulatedExport pieces, long epoch) {
+        SimulatedBroker source = broker();
+        pieces.endPass();
+        source.expectClientFailures();
         await(source, from.freeze("/", epoch));
         count(FeatureEvent.MESSAGES_EXPORTED, await(source, from.measure("/")).messages());
         pieces.readPiece();
@@ -266,18 +291,17 @@ public final class FeatureSimulation {
         await(source, source.engine.finalCheckpoint());
         source.driveUntil(() -> false, 20 * QUIET_NANOS);
         pieces.endPass();
-        generation++;
-        try {
-            importInto(profile, pieces.all(), epoch);
-        } catch (CompletionException e) {
-            if (profile.memoryBytes() >= AMPLE_MEMORY_BYTES
-                    || !(e.getCause().getCause() instanceof HostImport.MemoryLimitException)) {
-                throw e;
-            }
-            // The positions in one index block can exceed half of the smallest budgets. An operator would add memory.
-            importInto(profile.withMemoryBytes(AMPLE_MEMORY_BYTES), pieces.all(), epoch);
+    }
+
+    /** The positions in one index block can exceed the smallest budgets. Any other failure of a move is rethrown. */
+    private void requireRefusalForMemory(CompletionException failure) {
+        if (profile.memoryBytes() >= AMPLE_MEMORY_BYTES || !(rootCause(failure) instanceof MoveMemoryLimitException)) {
+            throw failure;
         }
-        workloads.forEach(FeatureWorkload::connect);
+    }
+
+    private static Throwable rootCause(Throwable failure) {
+        return failure.getCause() instanceof Throwable cause ? rootCause(cause) : failure;
     }
 
     /** Replaces the broker with one that has an empty disk, and activates the exported virtual host there. */

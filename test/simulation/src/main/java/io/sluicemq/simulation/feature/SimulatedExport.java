@@ -46,6 +46,10 @@ final class SimulatedExport {
         }
     }
 
+    void close() {
+        export.close();
+    }
+
     List<byte[]> all() {
         return pieces;
     }
