@@ -43,10 +43,12 @@ import java.lang.reflect.Proxy;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Consumer;
@@ -63,6 +65,7 @@ import tools.jackson.databind.json.JsonMapper;
 class LargeQueueListingIT {
 
     private static final int QUEUES = 100_000;
+    private static final int LARGEST_PAGE = 100;
     private static final AdminCaller ANN = new AdminCaller(UserPrincipal.named("ann", UserAccess.ALL), "10.0.0.1:5");
     private static final JsonMapper JSON = JsonMapper.builder().build();
 
@@ -71,6 +74,8 @@ class LargeQueueListingIT {
     private static RecoveredBrokerState store;
     private static final AtomicLong SCANNED = new AtomicLong();
     private static final AtomicLong MAX_BATCH = new AtomicLong();
+    /** The times at which the batches of full scans were requested. */
+    private static final List<Long> BATCH_NANOS = new CopyOnWriteArrayList<>();
 
     @BeforeAll
     static void declare(@TempDir Path journal) throws Exception {
@@ -152,6 +157,9 @@ class LargeQueueListingIT {
                         int count = ((java.util.Collection<?>) arguments[0]).size();
                         SCANNED.addAndGet(count);
                         MAX_BATCH.accumulateAndGet(count, Math::max);
+                        if (count > LARGEST_PAGE) {
+                            BATCH_NANOS.add(System.nanoTime());
+                        }
                     }
                     return method.invoke(operations, arguments);
                 });
@@ -200,29 +208,42 @@ class LargeQueueListingIT {
         assertThat(SCANNED.get() - before).isEqualTo(100);
     }
 
-    /** Later requests reuse the first scan for at least one second. */
+    /**
+     * Sends five requests, which must reuse a full scan for at least one second. The cache uses the real clock, so a
+     * slow machine may repeat the scan after that time.
+     */
+    private static List<JsonNode> getWithSharedScan(String path, Map<String, String> query, int rows) {
+        List<JsonNode> responses = new ArrayList<>();
+        for (int console = 0; console < 5; console++) {
+            long before = SCANNED.get();
+            int nextBatch = BATCH_NANOS.size();
+            responses.add(get(path, query));
+            boolean repeated = console > 0 && BATCH_NANOS.size() > nextBatch;
+            if (repeated) {
+                assertThat(Duration.ofNanos(BATCH_NANOS.get(nextBatch) - BATCH_NANOS.get(nextBatch - 1)))
+                        .as("time between two full scans").isGreaterThanOrEqualTo(Duration.ofSeconds(1));
+            }
+            assertThat(SCANNED.get() - before).isEqualTo(console == 0 || repeated ? QUEUES + rows : rows);
+        }
+        return responses;
+    }
+
     @Test
     void shouldShareOneFullScanBetweenSortedListsAndFlowMap() {
-        long before = SCANNED.get();
         Map<String, String> longest =
                 Map.of("page", "1", "page_size", "50", "sort", "messages", "sort_reverse", "true");
-        for (int console = 0; console < 5; console++) {
-            JsonNode page = get("/api/queues", longest);
+        for (JsonNode page : getWithSharedScan("/api/queues", longest, 50)) {
             assertThat(page.path("items").get(0).path("name").asString()).isEqualTo("q077777");
             assertThat(page.path("items").get(0).path("messages").asInt()).isEqualTo(5);
             assertThat(page.path("items")).hasSize(50);
         }
-        assertThat(SCANNED.get() - before).isEqualTo(QUEUES + 5 * 50);
 
-        before = SCANNED.get();
-        for (int console = 0; console < 5; console++) {
-            JsonNode flow = get("/api/flow", Map.of());
+        for (JsonNode flow : getWithSharedScan("/api/flow", Map.of(), 1)) {
             assertThat(flow.path("queues")).hasSize(1);
             assertThat(flow.path("queues").get(0).path("name").asString()).isEqualTo("q077777");
             assertThat(flow.path("omitted").path("queues").asInt()).isEqualTo(QUEUES - 1);
             assertThat(flow.path("rest").path("messages").asInt()).isZero();
         }
-        assertThat(SCANNED.get() - before).isEqualTo(QUEUES + 5);
         assertThat(MAX_BATCH.get()).as("largest batch per call").isLessThanOrEqualTo(4096);
         assertThat(get("/api/why", Map.of()).path("addresses")).isEmpty();
     }
