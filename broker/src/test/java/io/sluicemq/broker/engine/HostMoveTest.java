@@ -409,6 +409,29 @@ class HostMoveTest {
     }
 
     @Test
+    @Tag("full")
+    void shouldServeTheVirtualHostAgainAfterAnExportThatNeedsMoreThanTheMemory() {
+        broker = JournaledTestBroker.open(new Setup(2).withMemory(32 << 10));
+        client = broker.connect(1);
+        List<String> texts = IntStream.range(0, 4000).mapToObj(String::valueOf).toList();
+        fill(texts);
+        client.closes();
+        broker.await(storeOf(broker).freeze("/", 1));
+        LiveMove move = new LiveMove();
+
+        assertThatThrownBy(move::catchUp).hasRootCauseInstanceOf(MoveMemoryLimitException.class)
+                .hasMessageContaining("the export needs");
+
+        move.export.close();
+        broker.await(storeOf(broker).activate("/", 1));
+        client = broker.connect(1);
+        assertThat(drain()).isEqualTo(texts);
+        client.<Long>asks(reply -> client.client.topology().deleteQueue("q", false, false, reply)).result();
+        assertThat(broker.messageBytes()).isZero();
+        assertThat(broker.retainedRecords()).isZero();
+    }
+
+    @Test
     void shouldRefuseACorruptExport() {
         fill(List.of("a"));
         byte[] piece = freezeAndExport().getFirst();

@@ -40,8 +40,10 @@ public final class FeatureSimulation {
 
     /** Longer than every timeout that a workload configures. */
     private static final long QUIET_NANOS = 300_000_000;
-    /** With this much message memory, the broker must refuse neither a search of the history nor a move. */
+    /** With this much message memory, the broker must refuse neither a search of the history nor an import. */
     private static final long AMPLE_MEMORY_BYTES = 1 << 20;
+    /** An export may use the whole budget, so the broker must not refuse it with this much. */
+    private static final long EXPORT_MEMORY_BYTES = 128 << 10;
 
     final RandomGenerator random;
     final SimulationProfile profile;
@@ -178,7 +180,7 @@ public final class FeatureSimulation {
             try {
                 export.poll(random);
             } catch (CompletionException e) {
-                requireRefusalForMemory(e);
+                requireRefusalForMemory(e, EXPORT_MEMORY_BYTES);
                 export.close();
                 export = null;
             }
@@ -262,7 +264,7 @@ public final class FeatureSimulation {
         try {
             freezeAndExport(from, pieces, epoch);
         } catch (CompletionException e) {
-            requireRefusalForMemory(e);
+            requireRefusalForMemory(e, EXPORT_MEMORY_BYTES);
             // The source of a cancelled move must still have everything.
             pieces.close();
             await(source, from.activate("/", epoch));
@@ -273,7 +275,7 @@ public final class FeatureSimulation {
         try {
             importInto(profile, pieces.all(), epoch);
         } catch (CompletionException e) {
-            requireRefusalForMemory(e);
+            requireRefusalForMemory(e, AMPLE_MEMORY_BYTES);
             // An operator would add memory.
             importInto(profile.withMemoryBytes(AMPLE_MEMORY_BYTES), pieces.all(), epoch);
         }
@@ -285,17 +287,18 @@ public final class FeatureSimulation {
         pieces.endPass();
         source.expectClientFailures();
         await(source, from.freeze("/", epoch));
-        count(FeatureEvent.MESSAGES_EXPORTED, await(source, from.measure("/")).messages());
+        long messages = await(source, from.measure("/")).messages();
         pieces.readPiece();
         // Meanwhile, compaction moves the records and the timers become due.
         await(source, source.engine.finalCheckpoint());
         source.driveUntil(() -> false, 20 * QUIET_NANOS);
         pieces.endPass();
+        count(FeatureEvent.MESSAGES_EXPORTED, messages);
     }
 
     /** The positions in one index block can exceed the smallest budgets. Any other failure of a move is rethrown. */
-    private void requireRefusalForMemory(CompletionException failure) {
-        if (profile.memoryBytes() >= AMPLE_MEMORY_BYTES || !(rootCause(failure) instanceof MoveMemoryLimitException)) {
+    private void requireRefusalForMemory(CompletionException failure, long sufficientBytes) {
+        if (profile.memoryBytes() >= sufficientBytes || !(rootCause(failure) instanceof MoveMemoryLimitException)) {
             throw failure;
         }
     }
