@@ -464,6 +464,7 @@ public final class Queue implements MessageContainer {
     public void onDeadLettersUnblocked() {
         parts.loop().assertCurrent();
         parts.dequeue().deadLetterBacklog().resume();
+        parts.dequeue().notifyIfEmpty();
         if (!parts.isRemoved()) {
             parts.overflow().dropOverflow();
             parts.expiry().trackPaged();

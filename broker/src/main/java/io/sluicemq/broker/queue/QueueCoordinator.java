@@ -156,6 +156,11 @@ public final class QueueCoordinator extends QueueState {
         return enqueueHandler.scheduled();
     }
 
+    @Override
+    public boolean hasScheduled() {
+        return scheduled().size() > 0;
+    }
+
     public OverflowPolicyHandler overflow() {
         return enqueueHandler.overflow();
     }
@@ -406,6 +411,7 @@ public final class QueueCoordinator extends QueueState {
             });
         }
         dispatcher.onPurged();
+        dequeue().notifyIfEmpty();
         return cleared;
     }
 
@@ -425,7 +431,6 @@ public final class QueueCoordinator extends QueueState {
         markRemoved();
         account().close();
         purge(true);
-        dequeue().notifyIfEmpty();
         overflow().onLengthChanged();
         pager.trimUnacked();
         expiry.stop();

@@ -615,6 +615,18 @@ class DelayedExchangeTest {
     }
 
     @Test
+    void shouldDeleteTheQueueOfADeletedExchangeWhenAnOperatorRemovesItsLastMessage() {
+        publish("x", "q", "cancelled", 1000);
+        deleteExchange();
+
+        broker.await(broker.engine.operations(null)
+                .apply(ANN, "/", DELAY_QUEUE, MessageSelection.ALL, MessageAction.of(MessageAction.Kind.DELETE)));
+        broker.settle();
+
+        assertThat(queueNames()).containsExactly("q");
+    }
+
+    @Test
     void shouldLetAnOperatorCancelOrDeliverMessages() {
         publish("x", "q", "cancelled", 1000);
         publish("x", "q", "early", 2000);

@@ -128,6 +128,7 @@ public final class DequeueHandler {
         }
         releaseMemory(entry.queuedMessage());
         removeFromJournal(entry.position(), entry.portion(), recorded, completion);
+        notifyIfEmpty();
     }
 
     private static boolean isFailure(RemovalReason reason) {
@@ -244,10 +245,18 @@ public final class DequeueHandler {
     }
 
     public void notifyIfEmpty() {
-        if (emptyListeners != null && (queue.isRemoved() || queue.account().usedMessages() == 0)) {
+        if (emptyListeners != null && (queue.isRemoved() || isEmpty())) {
             emptyListeners.forEach(queue.loop()::execute);
             emptyListeners = null;
         }
+    }
+
+    /** The account also counts reservations. Those of a client's queue may be credit that its producer never uses. */
+    private boolean isEmpty() {
+        return queue.account().usedMessages() == 0
+                || !queue.kind().disposal().passesOn() && queue.ready().size() == 0 && queue.unacked().size() == 0
+                        && !queue.hasScheduled() && deadLetterBacklog.size() == 0
+                        && queue.deadLetters().blockedDeadLetters() == 0;
     }
 
     /** Corrects the account after a page-in; the size of a recovered message may have been incomplete. */

@@ -307,6 +307,9 @@ public abstract class QueueState implements QueueEntryOwner, TopicRing.Member {
     /** Returns whether it holds messages for a prepared XA branch. */
     public abstract boolean hasPrepared();
 
+    /** Returns whether it holds messages whose delivery time is in the future. */
+    public abstract boolean hasScheduled();
+
     /** Returns whether a get needs the first message. */
     public abstract boolean needsHead();
 
