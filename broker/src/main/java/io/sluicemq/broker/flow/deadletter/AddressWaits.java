@@ -1,5 +1,6 @@
 package io.sluicemq.broker.flow.deadletter;
 
+import io.sluicemq.api.topology.QueueKind;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.broker.eventloop.QueueProxy;
 import io.sluicemq.broker.flow.CapacityOverdraft;
@@ -7,56 +8,87 @@ import io.sluicemq.broker.queue.Queue;
 import io.sluicemq.broker.resource.capacity.CapacityAccount;
 import io.sluicemq.broker.resource.container.DeadLetterWait;
 import io.sluicemq.broker.resource.container.DeadLetterWait.Cause;
+import java.util.ArrayDeque;
 import java.util.ArrayList;
-import java.util.Arrays;
 import java.util.List;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * One dead letter's waits for full addresses, as edges of the wait graph, and the addresses that have given way to it in
- * a cycle. Owned by the loop of the source queue.
+ * One dead letter's waits for full addresses, as edges of the wait graph, and the addresses that have given way to it.
+ * Owned by the loop of the source queue.
+ *
+ * <p>The edges lead to the targets, but other queues can fill an exchange or a topic, and may wait for the source. Such an
+ * address therefore also gives way once the targets are empty, so that the dead letter depends on no other queue.
  */
 @LoopOwned
 final class AddressWaits implements DeadLetterWait.Waiter, CapacityOverdraft {
 
+    /** The dead letter that waits. */
+    interface Request {
+        /** Returns whether the account may give way to the dead letter if it has these targets. */
+        boolean mayPass(CapacityAccount full, List<QueueProxy> targets);
+
+        /** Returns the queues to which a delay queue would pass the dead letter, or null if it could not route it. */
+        @Nullable
+        List<QueueProxy> targetsAfter(Queue delayQueue);
+
+        /** Tests the admission again, because the address has given way. */
+        void resume();
+    }
+
     private final Queue source;
-    private final Runnable resume;
+    private final Request request;
     /** Kept until admission, because the dead letter reserves all its accounts again after each wait. */
     private final List<CapacityAccount> passed = new ArrayList<>(0);
     private List<DeadLetterWait> waits = List.of();
     private @Nullable CapacityAccount awaited;
+    private @Nullable EmptyTargetsWatch watch;
 
-    /** @param resume runs when the address has given way */
-    AddressWaits(Queue source, Runnable resume) {
+    AddressWaits(Queue source, Request request) {
         this.source = source;
-        this.resume = resume;
+        this.request = request;
     }
 
-    /** Begins a wait. The messages that fill a shared account are taken to be in the targets. */
-    void begin(CapacityAccount full, QueueProxy[] targets, boolean mayGiveWay) {
+    void begin(CapacityAccount full, List<QueueProxy> targets) {
+        end();
         awaited = full;
-        waits = Arrays.stream(targets).map(QueueProxy::queue)
+        boolean mayGiveWay = request.mayPass(full, targets);
+        waits = targets.stream().map(QueueProxy::queue)
                 .filter(each -> full.kind() != CapacityAccount.Kind.QUEUE || each.account() == full)
                 .map(each -> new DeadLetterWait(this, each, Cause.ADDRESS_LIMIT, mayGiveWay)).toList();
         source.alarm().addWaits(waits);
         if (waits.stream().anyMatch(each -> each.closesCycle(source))) {
             onCycleClosed();
         }
+        // A deferred message is a producer's, for which the limit holds.
+        if (full.kind().isMulticast() && !source.kind().disposal().passesOn()) {
+            watch = new EmptyTargetsWatch(full, targets);
+            watch.awaitNext();
+        }
     }
 
     void end() {
         awaited = null;
         source.alarm().endWaits(this);
+        if (watch != null) {
+            watch.cancel();
+            watch = null;
+        }
     }
 
     @Override
     public void onCycleClosed() {
         source.loop().execute(() -> {
             if (awaited instanceof CapacityAccount full && waits.stream().anyMatch(each -> each.tryPass(source))) {
-                passed.add(full);
-                resume.run();
+                pass(full);
             }
         });
+    }
+
+    private void pass(CapacityAccount full) {
+        passed.add(full);
+        request.resume();
     }
 
     @Override
@@ -66,4 +98,46 @@ final class AddressWaits implements DeadLetterWait.Waiter, CapacityOverdraft {
 
     @Override
     public void onOverdrawn(CapacityAccount account) {}
+
+    /** Waits for each target in turn to become empty. The test runs on the target's loop, after earlier dead letters. */
+    private final class EmptyTargetsWatch {
+
+        private final CapacityAccount full;
+        private final List<QueueProxy> targets;
+        private final ArrayDeque<QueueProxy> remaining;
+        private Runnable cancellation = () -> {};
+
+        EmptyTargetsWatch(CapacityAccount full, List<QueueProxy> targets) {
+            this.full = full;
+            this.targets = targets;
+            this.remaining = new ArrayDeque<>(targets);
+        }
+
+        void awaitNext() {
+            if (remaining.poll() instanceof QueueProxy target) {
+                Runnable listener = () -> target.queue().loop().send(source.loop(), () -> onEmpty(target));
+                cancellation = () -> target.run(source.loop(), () -> target.queue().cancelWhenEmpty(listener));
+                target.run(source.loop(), () -> target.queue().whenEmpty(listener));
+            } else if (request.mayPass(full, targets)) {
+                pass(full);
+            }
+        }
+
+        private void onEmpty(QueueProxy target) {
+            if (watch != this) {
+                return;
+            }
+            if (target.queue().kind().disposal() != QueueKind.Disposal.ROUTE) {
+                awaitNext();
+            } else if (request.targetsAfter(target.queue()) instanceof List<QueueProxy> later) {
+                // The messages of a delay queue still count against the address in the queues that they have entered.
+                begin(full, Stream.concat(targets.stream().filter(each -> !each.equals(target)), later.stream())
+                        .toList());
+            }
+        }
+
+        void cancel() {
+            cancellation.run();
+        }
+    }
 }

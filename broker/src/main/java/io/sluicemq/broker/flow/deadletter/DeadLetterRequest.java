@@ -24,6 +24,7 @@ import io.sluicemq.broker.flow.MulticastAccounts;
 import io.sluicemq.broker.flow.RoutingView;
 import io.sluicemq.broker.journal.BrokerJournal;
 import io.sluicemq.broker.observe.metrics.LoopMetrics;
+import io.sluicemq.broker.queue.Queue;
 import io.sluicemq.broker.resource.capacity.CapacityAccount;
 import io.sluicemq.broker.resource.capacity.Charges;
 import io.sluicemq.broker.resource.capacity.ExchangeUsageCharge;
@@ -36,7 +37,7 @@ import org.jspecify.annotations.Nullable;
 
 /** One dead letter, from its submission for admission until its targets have it. Owned by the loop of its source. */
 @LoopOwned
-final class DeadLetterRequest extends MessageAdmissionRequest {
+final class DeadLetterRequest extends MessageAdmissionRequest implements AddressWaits.Request {
 
     /** An account that is exceeded by fewer messages may have given way in a cycle, and need not have been lowered. */
     private static final long CYCLE_EXCESS = 8;
@@ -110,20 +111,36 @@ final class DeadLetterRequest extends MessageAdmissionRequest {
     @Override
     protected void onAwaitCapacity(CapacityAccount full) {
         if (waits == null) {
-            waits = new AddressWaits(source.queue(), () -> context.admission.restart(this));
+            waits = new AddressWaits(source.queue(), this);
         }
-        waits.begin(full, targets(), due == null && mayPassInCycle(full));
+        waits.begin(full, List.of(targets()));
     }
 
-    private boolean mayPassInCycle(CapacityAccount full) {
-        return switch (full.kind()) {
+    @Override
+    public void resume() {
+        context.admission.restart(this);
+    }
+
+    @Override
+    public @Nullable List<QueueProxy> targetsAfter(Queue delayQueue) {
+        return context.router.routeAsDue(source.queue(), delayQueue, message());
+    }
+
+    @Override
+    public boolean mayPass(CapacityAccount full, List<QueueProxy> targets) {
+        return due == null && switch (full.kind()) {
             // At most once, uncharging moves the cycle, until dead letters from outside have used up the allowance.
             case QUEUE -> alwaysBlocks() || context.publisher.hasUnchargedMany(source.queue());
             // The copies for a queue outside the cycle would otherwise accumulate.
-            case EXCHANGE, TOPIC -> targets().length == 1
+            case EXCHANGE, TOPIC -> copiesFor(targets) <= 1
                     || !full.isExceededBy(MAX_EXCESS * exchangeBytes(full), MAX_EXCESS);
             case VIRTUAL_HOST -> false;
         };
+    }
+
+    /** A copy enters an overdue queue only instead of its target. */
+    private static long copiesFor(List<QueueProxy> targets) {
+        return targets.stream().filter(each -> each.queue().kind().disposal() != QueueKind.Disposal.ENQUEUE).count();
     }
 
     @Override
@@ -203,7 +220,7 @@ final class DeadLetterRequest extends MessageAdmissionRequest {
         if (promised != null && !promised.isEmpty()) {
             LengthPromises.withdraw(context.storage.loop(), message(), promised);
             promised = List.of();
-            renewal = new LengthPromises(source.queue(), () -> context.admission.restart(this));
+            renewal = new LengthPromises(source.queue(), this::resume);
         }
         if (!uncharged) {
             countBlockedBytes();

@@ -21,6 +21,7 @@ import io.sluicemq.broker.flow.RoutingView;
 import io.sluicemq.broker.observe.metrics.LoopMetrics;
 import io.sluicemq.broker.queue.Queue;
 import io.sluicemq.broker.resource.memory.LoopMemoryTracker;
+import io.sluicemq.broker.routing.DelayedExchange;
 import io.sluicemq.broker.routing.Exchange;
 import io.sluicemq.broker.routing.MatchingLimitException;
 import io.sluicemq.broker.routing.MessageRouter;
@@ -204,7 +205,7 @@ final class DeadLetterRouter {
             @Nullable Exchange<QueueProxy> exchange, Message deadLetter, boolean atLeastOnce) {
         Queue queue = source.queue();
         MessageProperties properties = new MessageProperties(deadLetter);
-        if (!route(queue, table, exchange, properties)) {
+        if (!route(queue, table, exchange, properties, queue.kind().disposal().isDelayed())) {
             String cause = "routing exceeds the matching work limit";
             if (queue.kind().disposal().isDelayed()) {
                 logHeld(queue, cause + ", so a due message is scheduled again");
@@ -233,6 +234,29 @@ final class DeadLetterRouter {
         }
     }
 
+    /**
+     * Returns the queues that a dead letter may enter after a delay queue, with their overdue queues; null above the
+     * matching work limit. Selectors are not evaluated.
+     */
+    @Nullable
+    List<QueueProxy> routeAsDue(Queue source, Queue delayQueue, Message deadLetter) {
+        RoutingTable<QueueProxy> table = host.table();
+        Exchange<QueueProxy> exchange = table.exchange(requireNonNull(delayQueue.options().deadLetterExchange()));
+        if (!route(source, table, exchange, new MessageProperties(DueMessages.unrouted(deadLetter)), true)) {
+            return null;
+        }
+        List<QueueProxy> targets = new ArrayList<>();
+        for (QueueProxy target : RoutingResult.of(routes).targets()) {
+            String overdue = DelayedExchange.overdueQueueName(delayQueue.name(), target.queue().name());
+            if (table.queue(overdue) instanceof QueueProxy existing) {
+                targets.add(existing);
+            }
+            targets.add(target);
+        }
+        routes.clear();
+        return targets;
+    }
+
     private Message annotated(SourceMessage source) {
         Message message = source.message();
         if (source.rejection().annotationBytes() == 0) {
@@ -257,7 +281,7 @@ final class DeadLetterRouter {
         }
         if (dueMessages.limitQueueFor(source, deadLetter, targets) instanceof QueueSpec spec) {
             if (dueMessages.overdueQueues().openOverdueQueue(source.queue(), spec) instanceof QueueProxy overdue) {
-                submit(source, table, DueMessages.unrouted(source), List.of(overdue), atLeastOnce);
+                submit(source, table, DueMessages.unrouted(source.message()), List.of(overdue), atLeastOnce);
                 return;
             }
         } else if (dueMessages.bypassFullTargets(source, deadLetter, targets) instanceof List<QueueProxy> open) {
@@ -316,11 +340,11 @@ final class DeadLetterRouter {
 
     /** Fills {@link #routes}; returns false if the message exceeds the matching work limit. */
     private boolean route(Queue source, RoutingTable<QueueProxy> table, @Nullable Exchange<QueueProxy> exchange,
-            MessageProperties properties) {
+            MessageProperties properties, boolean due) {
         routes.clear();
         try {
             if (exchange != null) {
-                if (source.kind().disposal().isDelayed()) {
+                if (due) {
                     router.routeDue(table, exchange, properties);
                 } else {
                     router.route(table, host.rules(), exchange, properties, true);

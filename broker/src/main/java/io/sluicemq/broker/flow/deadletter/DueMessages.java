@@ -66,9 +66,9 @@ record DueMessages(RoutingView host, GrowthAdmission growth,
                 .delay(nowMillis, Math.clamp(2 * waitedMillis, MIN_RETRY_MILLIS, MAX_RETRY_MILLIS));
     }
 
-    /** Returns a copy for the overdue queue of a shared limit. */
-    static Message unrouted(SourceMessage source) {
-        return source.message().afterDelay(source.message().extraKeys()).notBefore(1);
+    /** Returns a copy that is due and has yet to be routed, as in the overdue queue of a shared limit. */
+    static Message unrouted(Message message) {
+        return message.afterDelay(message.extraKeys()).notBefore(1);
     }
 
     /** Returns the extra keys without the hidden ones, which a queue has if it shares the message with a delay queue. */
