@@ -7,20 +7,25 @@ import com.rabbitmq.client.AMQP.BasicProperties;
 import com.rabbitmq.client.Channel;
 import com.rabbitmq.client.amqp.Publisher;
 import com.rabbitmq.client.amqp.impl.AmqpEnvironmentBuilder;
+import io.sluicemq.broker.settings.AddressFullPolicy;
 import io.sluicemq.interop.lab.DisabledOnRabbitMq;
 import io.sluicemq.interop.lab.InteropExtension;
 import io.sluicemq.interop.lab.InteropFixture;
+import io.sluicemq.server.AddressOptions;
 import java.nio.charset.StandardCharsets;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** The exchange types that RabbitMQ provides as plugins. */
 @ExtendWith(InteropExtension.class)
@@ -152,6 +157,42 @@ class PluginExchangesTest {
         }
 
         assertThat(lab.consume(queue).nextBody()).isEqualTo("due");
+    }
+
+    /** The messages that were rejected twice fill the exchange, and wait behind those that were rejected once. */
+    @ParameterizedTest
+    @ValueSource(booleans = {false, true})
+    @Tag("full")
+    void shouldRetryThroughAFullDelayedExchange(boolean transacted, InteropFixture lab) throws Exception {
+        String exchange = lab.exchange("x-delayed-message", Map.of("x-delayed-type", "fanout"));
+        String queue = lab.queue(Map.of("x-dead-letter-exchange", exchange));
+        lab.bind(queue, exchange, "");
+        lab.limit(AddressOptions.match(exchange).maxSizeMessages(10).fullPolicy(AddressFullPolicy.BLOCK));
+        String[] bodies = InteropFixture.numbers(1, 100);
+        for (String body : bodies) {
+            lab.send(queue, delayed(5), body);
+        }
+        Channel channel = lab.channel();
+        if (transacted) {
+            channel.txSelect();
+        }
+        Map<String, Integer> attempts = new HashMap<>();
+        CountDownLatch remaining = new CountDownLatch(3 * bodies.length);
+
+        channel.basicConsume(queue, (_, delivery) -> {
+            if (attempts.merge(new String(delivery.getBody(), StandardCharsets.UTF_8), 1, Integer::sum) < 3) {
+                channel.basicReject(delivery.getEnvelope().getDeliveryTag(), false);
+            } else {
+                channel.basicAck(delivery.getEnvelope().getDeliveryTag(), false);
+            }
+            if (transacted) {
+                channel.txCommit();
+            }
+            remaining.countDown();
+        }, _ -> {});
+
+        assertThat(remaining.await(60, TimeUnit.SECONDS)).as("all deliveries have arrived").isTrue();
+        assertThat(attempts.values()).hasSameSizeAs(bodies).containsOnly(3);
     }
 
     private static BasicProperties delayed(Object millis) {
