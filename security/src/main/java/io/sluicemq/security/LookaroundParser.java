@@ -3,6 +3,7 @@ package io.sluicemq.security;
 import com.google.re2j.Matcher;
 import com.google.re2j.Pattern;
 import com.google.re2j.PatternSyntaxException;
+import io.sluicemq.base.RegexCaseFolding;
 import io.sluicemq.security.LookaroundRegex.Choice;
 import io.sluicemq.security.LookaroundRegex.Condition;
 import io.sluicemq.security.LookaroundRegex.Edge;
@@ -31,6 +32,10 @@ final class LookaroundParser {
     private static final Pattern GROUP = Pattern.compile("\\?(?:(<?)([=!])|P?<\\w+>|([is]*)(-i)?([:)]))");
     private static final int MAX_COUNT = 1000;
     private static final int ASCII = 128;
+
+    static {
+        RegexCaseFolding.repair(Pattern.class);
+    }
 
     private final List<Lookaround> lookarounds = new ArrayList<>();
     /** The part of the expression that is not parsed yet. */

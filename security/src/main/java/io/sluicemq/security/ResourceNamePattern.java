@@ -10,6 +10,7 @@ import com.google.re2j.Pattern;
 import com.google.re2j.PatternSyntaxException;
 import io.sluicemq.api.auth.PatternVariables;
 import io.sluicemq.api.users.PermissionPatterns;
+import io.sluicemq.base.RegexCaseFolding;
 import io.sluicemq.base.RegexComplexity;
 import io.sluicemq.base.WildcardPattern;
 import java.util.List;
@@ -46,6 +47,10 @@ public final class ResourceNamePattern {
 
     /** RabbitMQ spells the first two {@code {username}} and {@code {client_id}}. */
     private static final Pattern VARIABLE = Pattern.compile("\\{(user|username|client-id|client_id|vhost)\\}");
+
+    static {
+        RegexCaseFolding.repair(Pattern.class);
+    }
 
     final boolean coversQueues;
     /** Whether it covers topics and exchanges. */

@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.junit.jupiter.api.Assertions.assertTimeout;
 
+import io.sluicemq.api.auth.PatternVariables;
 import io.sluicemq.api.auth.Permission;
 import io.sluicemq.api.users.PermissionPatterns;
 import java.time.Duration;
@@ -17,11 +18,24 @@ import net.jqwik.api.Property;
 import net.jqwik.api.Provide;
 import net.jqwik.api.Tag;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
 class ResourceNamePatternTest {
+
+    @ParameterizedTest
+    @ValueSource(strings = {"(?i)^[a-\\x{FFFD}]+$", "(?i)^(?!amq)[a-\\x{FFFD}]+$", "(?i)^q{client-id}$"})
+    @Timeout(value = 120, threadMode = Timeout.ThreadMode.SEPARATE_THREAD)
+    void shouldIgnoreCaseWithLettersThatRe2DoesNotKnow(String regex) {
+        String letter = "\u1C80";
+        ResourceNamePattern pattern =
+                ResourceNamePattern.of("regex:" + regex).with(new PatternVariables(letter, letter, letter));
+
+        assertThat(pattern.matches("Q" + letter)).isTrue();
+        assertThat(pattern.matches("Q1")).isFalse();
+    }
 
     @Test
     void shouldRejectExpressionsThatExpandTooMuch() {

@@ -146,6 +146,15 @@ class ArchitectureTest {
                 .check(ProductionCode.CLASSES);
     }
 
+    /** These classes call RegexCaseFolding first, except RabbitMqScopes, which compiles only a constant. */
+    @Test
+    void shouldCompileRe2ExpressionsOnlyAfterTheRepairOfCaseFolding() {
+        String security = "io.sluicemq.security.";
+        ArchitectureRules.onlyFrom("com.google.re2j.Pattern", "compile", "io.sluicemq.management.http.route.NameFilter",
+                security + "ResourceNamePattern", security + "LookaroundParser", security + "external.RabbitMqScopes")
+                .check(ProductionCode.CLASSES);
+    }
+
     /** Operators search and alert by the IDs in docs/reference/log-events.md. */
     @Test
     void shouldGiveEveryLogLineAnId() {

@@ -2,6 +2,7 @@ package io.sluicemq.management.http.route;
 
 import com.google.re2j.Pattern;
 import com.google.re2j.PatternSyntaxException;
+import io.sluicemq.base.RegexCaseFolding;
 import io.sluicemq.base.RegexComplexity;
 import java.util.Locale;
 import java.util.function.Predicate;
@@ -15,6 +16,10 @@ final class NameFilter {
 
     /** Bounds the work per character and the matcher's recursion depth. */
     private static final int MAX_PROGRAM_SIZE = 1000;
+
+    static {
+        RegexCaseFolding.repair(Pattern.class);
+    }
 
     private NameFilter() {}
 

@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import java.util.List;
 import java.util.function.Predicate;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
 
 class NameFilterTest {
 
@@ -25,6 +26,19 @@ class NameFilterTest {
         assertThat(filter.test("order")).isFalse();
         assertThatThrownBy(() -> NameFilter.of("(", true)).isInstanceOf(ApiException.class);
         assertThatThrownBy(() -> NameFilter.of("a".repeat(201), true)).isInstanceOf(ApiException.class);
+    }
+
+    /** A newer JDK may know further letters whose cases RE2/J follows for ever. */
+    @Test
+    @Timeout(value = 120, threadMode = Timeout.ThreadMode.SEPARATE_THREAD)
+    void shouldIgnoreTheCaseOfEveryLetterWithoutHanging() {
+        assertThat(NameFilter.of("(?i)[a-\\x{FFFD}]", true)).accepts("A", "\u1C80").rejects("1");
+        for (int letter = 0; letter <= Character.MAX_CODE_POINT; letter++) {
+            if (Character.toUpperCase(letter) != Character.toLowerCase(letter)) {
+                String name = Character.toString(letter);
+                assertThat(NameFilter.of("(?i)" + name, true)).accepts(name).rejects("1");
+            }
+        }
     }
 
     @Test
