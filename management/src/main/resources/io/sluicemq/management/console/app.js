@@ -162,7 +162,7 @@ function onNavigate() {
 
 function context() {
     const {route} = model;
-    const isShown = () => model.route.path === route.path;
+    const isShown = () => model.me !== null && model.route.path === route.path;
     return {
         route,
         isShown,

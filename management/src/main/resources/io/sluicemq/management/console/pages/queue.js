@@ -154,10 +154,12 @@ function actions(/** @type {QueueInfo} */ info, /** @type {SubscriptionStatus} *
     }
     const action = (name, text, danger) => h('button', {
         type: 'button', class: danger ? 'danger' : null,
-        onclick: async () => showDialog({
-            ...await ACTIONS[name](info),
-            done: message => context.done(message, name === 'delete' ? '#/queues' : undefined),
-        }),
+        onclick: async () => {
+            const dialog = await ACTIONS[name](info);
+            if (context.isShown()) { // the user may leave the page while the preview of a purge loads
+                showDialog({...dialog, done: message => context.done(message, name === 'delete' ? '#/queues' : undefined)});
+            }
+        },
     }, text);
     return h('div', {class: 'actions', role: 'group', 'aria-label': 'Actions'}, links,
         h('a', {class: 'button', href: link('messages', info.vhost, info.name)}, 'Browse messages'),

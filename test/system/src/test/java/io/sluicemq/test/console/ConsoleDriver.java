@@ -1,11 +1,13 @@
 package io.sluicemq.test.console;
 
+import static org.awaitility.Awaitility.await;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import java.io.File;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -25,6 +27,7 @@ import tools.jackson.databind.json.JsonMapper;
 final class ConsoleDriver implements AutoCloseable {
 
     private static final JsonMapper JSON = new JsonMapper();
+    private static final Duration TIMEOUT = Duration.ofSeconds(60);
 
     private final ChromeDriver driver;
     private final List<String> requests = new ArrayList<>();
@@ -69,6 +72,61 @@ final class ConsoleDriver implements AutoCloseable {
 
     String text() {
         return eval("document.body.innerText").asString();
+    }
+
+    private void until(String condition) {
+        await(condition).atMost(TIMEOUT).pollDelay(Duration.ZERO)
+                .until(() -> eval("Boolean(" + condition + ")").asBoolean());
+    }
+
+    /** Waits for an element. One script finds and uses the element, because a poll may replace it. */
+    void use(String element, String action) {
+        until("[" + element + "].filter(Boolean).map(each => each." + action + ").length > 0");
+    }
+
+    /** Clicks a button or link once a user could: it is visible, enabled and not behind a modal dialog. */
+    void click(String text) {
+        use("[...(document.querySelector('dialog[open]') ?? document).querySelectorAll('button, a')]"
+                + ".find(each => each.textContent.trim() === " + JSON.writeValueAsString(text)
+                + " && each.checkVisibility() && !each.disabled)", "click()");
+        awaitNavigation();
+    }
+
+    /** Sets a field of the open dialog. A closed dialog stays in the document until its close event. */
+    void fill(String name, String value) {
+        use("document.querySelector('dialog[open] [name=" + name + "]')", "value = " + JSON.writeValueAsString(value));
+    }
+
+    /** Waits for an open dialog, submits it, and waits until its action has succeeded or failed. */
+    void submit() {
+        use("document.querySelector('dialog[open] [type=submit]:enabled')", "click()");
+        until("!document.querySelector('dialog[open] [type=submit]:disabled')");
+        awaitNavigation();
+    }
+
+    /** Submits a dialog that deletes the page's resource. A poll during the deletion would log an HTTP 404. */
+    void submitDeletion() {
+        withoutPolling(this::submit);
+    }
+
+    /** Runs an action while the tab appears hidden, which makes the console abort and suspend its polls. */
+    void withoutPolling(Runnable action) {
+        String dispatch = "document.dispatchEvent(new Event('visibilitychange'))";
+        execute("Object.defineProperty(document, 'hidden', {value: true, configurable: true}); " + dispatch);
+        try {
+            action.run();
+        } finally {
+            execute("delete document.hidden; " + dispatch);
+        }
+    }
+
+    /**
+     * Waits until the rendered page, whose key is its path, matches the URL. The previous page stays until the
+     * asynchronous hashchange event, which also closes any dialog.
+     */
+    private void awaitNavigation() {
+        until("[...document.querySelectorAll('#main')]"
+                + ".every(main => main.vnode.attributes.key === location.hash.slice(2).split('?')[0])");
     }
 
     /** Sends keys to the focused element. */

@@ -242,17 +242,11 @@ class ConsoleTest {
     }
 
     private static void click(String text) {
-        String found =
-                "[...document.querySelectorAll('button, a')].find(each => each.textContent.trim() === " + quoted(text)
-                        + " && each.checkVisibility())";
-        until(found);
-        browser.eval(found + ".click()");
+        browser.click(text);
     }
 
     private static void fill(String name, String value) {
-        String field = "document.querySelector('dialog [name=" + name + "]')";
-        until(field);
-        browser.eval(field + ".value = " + quoted(value));
+        browser.fill(name, value);
     }
 
     /** Waits for an error in the open dialog. */
@@ -263,7 +257,7 @@ class ConsoleTest {
     }
 
     private static void submit() {
-        browser.eval("document.querySelector('dialog [type=submit]').click()");
+        browser.submit();
     }
 
     // ---- authentication
@@ -332,8 +326,10 @@ class ConsoleTest {
 
     @Test
     void shouldDistinguishConsoleBugsFromBrokerFailures() {
-        browser.execute("window.realFetch = fetch; window.fetch = (url, how) => /^.api.(queues|flow)/.test(url)"
-                + " ? Promise.resolve(new Response('{}')) : realFetch(url, how)");
+        // All other requests stay pending, because each poller that renders the broken page logs the error again.
+        browser.withoutPolling(() -> browser.execute(
+                "window.realFetch = fetch; window.fetch = url => /^.api.(queues|flow)/.test(url)"
+                        + " ? Promise.resolve(new Response('{}')) : new Promise(() => {})"));
         for (String page : List.of("queues", "flow")) { // one fails in view, the other in load
             go(page);
             awaitText("This is a bug in the console, not in the broker");
@@ -355,7 +351,22 @@ class ConsoleTest {
         browser.eval("history.back()");
         until("document.querySelector('h1').innerText === 'Queues'");
 
-        assertThat(browser.eval("document.querySelectorAll('dialog').length").asInt()).isZero();
+        assertThat(is("document.querySelector('dialog[open]')")).isFalse();
+        until("!document.querySelector('dialog')"); // the asynchronous close event removes the dialog
+    }
+
+    @Test
+    void shouldNotOfferAPurgeAfterTheUserHasLeftTheQueue() {
+        go("queues/%2F/notes");
+        browser.execute("const real = fetch; window.fetch = (url, how) => /purge-preview/.test(url)"
+                + " ? new Promise((_, reject) => window.failPreview = reject) : real(url, how)");
+        click("Purge…");
+        until("window.failPreview");
+        go("queues/%2F/orders");
+        // A purge is offered even without a preview. All callbacks of the promise run before the timer.
+        browser.eval("new Promise(done => { failPreview(new Error('no response')); setTimeout(done); })");
+
+        assertThat(is("document.querySelector('dialog')")).isFalse();
     }
 
     // ---- views
@@ -397,8 +408,8 @@ class ConsoleTest {
         until("[...document.querySelectorAll('.map .rate')].some(each => /^[1-9].*\\/s$/.test(each.textContent))");
         // The rate of an auto-ack consumer is marked as an estimate.
         until("[...document.querySelectorAll('.map .rate')].some(each => /^≈ [1-9].*\\/s$/.test(each.textContent))");
-        assertThat(browser.eval("document.querySelector('.map a[aria-label^=Consumer][aria-label*=\"the feed\"]')"
-                + ".getAttribute('aria-label')").asString()).contains("≈ is an estimate for an auto-ack consumer");
+        awaitElement(".map a[aria-label^=Consumer][aria-label*='the feed']"
+                + "[aria-label*='≈ is an estimate for an auto-ack consumer']");
         assertThat(browser.eval("document.querySelector('.key').innerText").asString()).contains("≈ estimated");
     }
 
@@ -519,10 +530,11 @@ class ConsoleTest {
         until("Number(document.querySelector('tbody tr td.number').innerText) > 0");
         browser.eval("document.querySelector('[name=name]').focus()");
         browser.type("pri");
+        until("location.hash.includes('name=pri')"); // the filter is debounced, and "pr" also matches one queue
         until("document.querySelectorAll('tbody tr').length === 1");
 
         assertThat(browser.eval("location.hash").asString()).contains("name=pri").contains("sort=messages_ready");
-        assertThat(browser.text()).contains("1–1 of 1 queues (of 6)");
+        awaitText("1–1 of 1 queues (of 6)");
         assertThat(browser.eval("document.activeElement.name").asString()).isEqualTo("name");
         browser.type("-there-is-none");
         awaitText("no queues (of 6)");
@@ -580,6 +592,9 @@ class ConsoleTest {
         submit();
         awaitText("Moved 1 message.");
         assertThat(channel.messageCount("letters.parked")).isEqualTo(1);
+        // The page's search and polls must end before the queue is deleted, or they log an HTTP 404.
+        awaitText("0 messages found");
+        go("queues");
         browser.drainErrors(); // discard the expected HTTP 400 and 404
         channel.queueDelete("letters.parked");
         channel.queueDelete("letters"); // other tests count the queues
@@ -593,6 +608,7 @@ class ConsoleTest {
         channel.queueDeclare("work", false, false, false, Map.of(
                 "x-dead-letter-exchange", "", "x-dead-letter-routing-key", "dead"));
         channel.basicPublish("", "work", null, "to die".getBytes(StandardCharsets.UTF_8));
+        eventually().until(() -> channel.messageCount("work") == 1);
         go("queues/%2F/work");
         click("Get messages…");
         fill("mode", "reject_requeue_false");
@@ -617,12 +633,12 @@ class ConsoleTest {
         assertThat(channel.messageCount("work")).isZero();
         click("Delete…");
         fill("only", "if-empty");
-        submit();
+        browser.submitDeletion();
         awaitText("Deleted work.");
         assertThat(browser.eval("location.hash").asString()).isEqualTo("#/queues");
         go("queues/%2F/dead");
         click("Delete…");
-        submit();
+        browser.submitDeletion();
         awaitText("Deleted dead.");
         go("events?kind=admin_action");
         awaitText("deleted the queue: dead");
@@ -644,7 +660,7 @@ class ConsoleTest {
         browser.eval("document.querySelector('tbody a').click()");
         click("Close connection…");
         fill("reason", "too old a client");
-        submit();
+        browser.submitDeletion();
 
         assertThat(closeReason.get(20, TimeUnit.SECONDS)).contains("too old a client");
         awaitText("the victim.");
@@ -659,6 +675,9 @@ class ConsoleTest {
     void shouldShowThePastAsSoonAsAPageOpens() {
         // The broker takes its first sample after ten seconds.
         until(CHART_ROWS + ".length > 1");
+        // After a slow start, that sample can precede the queue or its deliveries.
+        go("queues/%2F/orders");
+        until(CHART_ROWS + "[1].cells[2].textContent === '2'");
         for (String page : List.of("", "queues/%2F/orders")) {
             openDirectly(page);
             awaitElement(".chart");
@@ -714,6 +733,9 @@ class ConsoleTest {
         awaitText("eu, prod");
         submitDialog("Set limit…", "limit", "max-queues", "value", "7");
         awaitText("max-queues = 7");
+        // A separate poll loads the virtual hosts, and the grant dialog copies them only when it opens.
+        go("permissions");
+        awaitElement("[name=vhost] option[value='eu/shop']");
 
         go("users");
         submitDialog("Add user…", "name", name, "password", "typo");

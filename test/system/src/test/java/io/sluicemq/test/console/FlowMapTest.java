@@ -15,6 +15,7 @@ import java.net.http.HttpClient;
 import java.net.http.HttpRequest;
 import java.net.http.HttpResponse;
 import java.nio.charset.StandardCharsets;
+import java.time.Duration;
 import java.util.Base64;
 import java.util.List;
 import org.junit.jupiter.api.AfterAll;
@@ -60,7 +61,9 @@ class FlowMapTest {
         for (int i = 0; i < 5; i++) {
             another.basicPublish("", "full", null, new byte[10]);
         }
-        await().until(() -> flow("").path("waiting").size() == 1);
+        // The fourth message blocks the producer, possibly before the broker has read the fifth.
+        await().atMost(Duration.ofSeconds(60)).until(() -> flow(""),
+                map -> map.path("waiting").size() == 1 && map.at("/producers/0/messages").asInt(0) == 5);
     }
 
     @AfterAll

@@ -33,23 +33,24 @@ class IncidentsConsoleTest {
     }
 
     private void click(String text) {
-        run("[...document.querySelectorAll('button, a')].find(each => each.textContent.trim() === '" + text
-                + "' && each.checkVisibility()).click()");
+        browser.click(text);
     }
 
-    /** Fills in pairs of field name and value, and submits the form. */
-    private void submit(String form, String... fields) {
+    /** Fills in pairs of field name and value, and submits the dialog. */
+    private void submit(String... fields) {
         for (int i = 0; i < fields.length; i += 2) {
-            run("document.querySelector('" + form + " [name=" + fields[i] + "]').value = '" + fields[i + 1] + "'");
+            browser.fill(fields[i], fields[i + 1]);
         }
-        run("document.querySelector('" + form + " [type=submit]').click()");
-        // A poll may show the result before the response closes the dialog.
+        browser.submit();
+        // The dialog stays open if its action has failed.
         eventually().until(() -> browser.eval("!document.querySelector('dialog')").asBoolean());
     }
 
     private void logIn(String url) {
         browser.open(url + "/");
-        submit(".login", "name", "guest", "password", "guest");
+        browser.use("document.querySelector('.login [name=name]')", "value = 'guest'");
+        browser.use("document.querySelector('.login [name=password]')", "value = 'guest'");
+        click("Log in");
         see("Listeners");
     }
 
@@ -89,7 +90,7 @@ class IncidentsConsoleTest {
             see("is paused by an operator");
             click("shipments");
             click("Resume…");
-            submit("dialog");
+            submit();
 
             eventually().untilAsserted(() -> assertThat(stage.symptoms()).isEmpty());
         }
@@ -103,7 +104,7 @@ class IncidentsConsoleTest {
         see("Topic prices.eur", "1 offline", "configuration, for prices.#");
         screenshot("topic");
         click("Delete subscription…");
-        submit("dialog");
+        submit();
         see("Deleted subscription daily of legacy-reports with");
     }
 
@@ -114,7 +115,7 @@ class IncidentsConsoleTest {
         see("has returned messages", "sluicemq limit invoices max-delivery-attempts=5");
         screenshot("poison");
         click("Edit dead-lettering…");
-        submit("dialog", "max-delivery-attempts", "3", "dead-letter-address", "invoices.dead");
+        submit("max-delivery-attempts", "3", "dead-letter-address", "invoices.dead");
         see("set at run time, for invoices");
         run("document.querySelector('[aria-label=Settings]').scrollIntoView()");
         screenshot("settings");
@@ -123,20 +124,20 @@ class IncidentsConsoleTest {
     private void createResources() {
         click("Queues");
         click("Add queue…");
-        submit("dialog", "name", "returns", "arguments", "x-message-ttl=60000");
+        submit("name", "returns", "arguments", "x-message-ttl=60000");
         see("Queue returns", "queue argument");
         click("Edit limits…");
-        submit("dialog", "max-size-messages", "7", "address-full-policy", "fail");
+        submit("max-size-messages", "7", "address-full-policy", "fail");
         see("7 messages; then new messages are rejected");
         click("Reset…");
-        submit("dialog");
+        submit();
         see("Removed the run-time settings for returns.");
         click("Addresses");
         click("Add address…");
-        submit("dialog", "name", "sales", "types", "anycast,multicast");
+        submit("name", "sales", "types", "anycast,multicast");
         see("Address sales", "No queues.");
         click("Add queue…");
-        submit("dialog", "name", "sales.audit", "type", "multicast", "filter", "amount > 5");
+        submit("name", "sales.audit", "type", "multicast", "filter", "amount > 5");
         see("Added queue sales.audit.", "amount > 5");
         click("sales");
         see("Topic sales", "sales.audit");
@@ -145,31 +146,31 @@ class IncidentsConsoleTest {
     private void editAnExchangeAndAPolicy() throws IOException {
         click("Exchanges");
         click("Add exchange…");
-        submit("dialog", "name", "desk", "type", "topic");
+        submit("name", "desk", "type", "topic");
         see("Exchange desk", "No bindings.");
         click("Add binding…");
-        submit("dialog", "destination", "returns", "key", "a/b %.#", "arguments", "note=1");
+        submit("destination", "returns", "key", "a/b %.#", "arguments", "note=1");
         see("Bound returns to desk.", "a/b %.#");
         click("Publish…");
-        submit("dialog", "key", "a/b %.c", "payload", "x");
+        submit("key", "a/b %.c", "payload", "x");
         see("1 message since the broker started");
         screenshot("exchange");
         click("Unbind…");
-        submit("dialog");
+        submit();
         see("No bindings.");
         click("Delete…");
-        submit("dialog");
+        browser.submitDeletion();
         see("Deleted exchange desk.", "All exchanges");
 
         click("Policies");
         click("Add policy…");
-        submit("dialog", "name", "short", "pattern", "^returns", "definition", "max-length=4711");
+        submit("name", "short", "pattern", "^returns", "definition", "max-length=4711");
         click("Edit…");
-        submit("dialog", "pattern", "^refunds");
+        submit("pattern", "^refunds");
         see("^refunds", "4711");
         screenshot("policies");
         click("Delete…");
-        submit("dialog");
+        submit();
         see("Deleted policy short.");
     }
 }

@@ -43,21 +43,14 @@ class ShardsPageTest {
         await().atMost(Duration.ofMinutes(1)).until(condition);
     }
 
-    private void use(String element, String action) {
-        until(() -> browser.eval("[" + element + "].filter(Boolean).map(each => each." + action + ").length > 0")
-                .asBoolean());
-    }
-
-    private void click(String text) {
-        use("[...document.querySelectorAll('button')].find(each => each.textContent === '" + text + "')", "click()");
-    }
-
     private void previewAndStart(String button, String field, String preview) {
-        click(button);
-        use("document.querySelector('dialog [name=" + field + "]')", "value = 'b'");
-        click("Preview");
+        browser.click(button);
+        browser.fill(field, "b");
+        browser.click("Preview");
         until(() -> browser.text().contains(preview));
-        click("Start");
+        browser.click("Start");
+        // The broker and the polls can show the result before the response closes the dialog.
+        until(() -> browser.eval("!document.querySelector('dialog')").asBoolean());
     }
 
     @Test
@@ -69,7 +62,7 @@ class ShardsPageTest {
             until(() -> a.shardAdmin().orElseThrow().view().refusal("/") == null);
             until(() -> a.shardAdmin().orElseThrow().moves().previewMove("/", "b", false).get().refusal() == null);
             browser.open(a.httpUri().orElseThrow() + "#/shards");
-            use("document.querySelector('[name=name]')", "focus()");
+            browser.use("document.querySelector('[name=name]')", "focus()");
             browser.type("guest" + Keys.TAB + "guest" + Keys.ENTER);
 
             previewAndStart("Move virtual host…", "to", "/ moves to shard b with 0 messages");
@@ -77,8 +70,8 @@ class ShardsPageTest {
             until(() -> a.shardAdmin().orElseThrow().moves().previewMove("/", "a", false).get().refusal() == null);
             previewAndStart("Drain shard…", "shard", "/ moves to shard a");
             until(() -> browser.text().contains("drained"));
-            use("document.querySelector('[aria-label^=\"Stop the drain\"]')", "click()");
-            click("Stop");
+            browser.use("document.querySelector('[aria-label^=\"Stop the drain\"]')", "click()");
+            browser.click("Stop");
 
             until(() -> !browser.text().contains("drained"));
             assertThat(a.shardAdmin().orElseThrow().moves().drainStatus("b").get().requested()).isFalse();
