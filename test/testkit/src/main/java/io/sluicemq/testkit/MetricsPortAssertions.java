@@ -7,6 +7,7 @@ import java.net.URI;
 import java.net.http.HttpClient;
 import java.net.http.HttpRequest;
 import java.net.http.HttpResponse;
+import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
@@ -45,10 +46,12 @@ public final class MetricsPortAssertions {
     public static void assertLimitsConnections(int port, int maxConnections) throws IOException, InterruptedException {
         List<Socket> idle = new ArrayList<>();
         try (HttpClient http = HttpClient.newHttpClient()) {
+            idle.add(new Socket(InetAddress.getLoopbackAddress(), port));
+            idle.getFirst().setSoTimeout((int) TIMEOUT.toMillis());
+            awaitRegistration(idle.getFirst());
             while (idle.size() < 2 * maxConnections) {
                 idle.add(new Socket(InetAddress.getLoopbackAddress(), port));
             }
-            idle.getFirst().setSoTimeout((int) TIMEOUT.toMillis());
             if (idle.getFirst().getInputStream().read() != -1) {
                 throw new AssertionError("the oldest idle socket received data");
             }
@@ -60,6 +63,23 @@ public final class MetricsPortAssertions {
             for (Socket socket : idle) {
                 socket.close();
             }
+        }
+    }
+
+    /**
+     * Completes one request, which proves that the server has registered the socket. The server registers sockets on
+     * several threads, so the first to connect is not always the oldest.
+     */
+    private static void awaitRegistration(Socket socket) throws IOException {
+        socket.getOutputStream()
+                .write("HEAD /metrics/other HTTP/1.1\r\nHost: 127.0.0.1\r\n\r\n".getBytes(StandardCharsets.US_ASCII));
+        StringBuilder headers = new StringBuilder();
+        while (headers.indexOf("\r\n\r\n") < 0) {
+            int next = socket.getInputStream().read();
+            if (next == -1 || headers.indexOf("Connection: close") >= 0) {
+                throw new AssertionError("the server did not keep the first socket open: " + headers);
+            }
+            headers.append((char) next);
         }
     }
 

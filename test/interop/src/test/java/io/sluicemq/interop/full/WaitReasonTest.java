@@ -86,10 +86,11 @@ class WaitReasonTest {
 
         expected.provoke.execute();
 
-        Map<String, String> waits = await().atMost(TIMEOUT).pollInterval(Duration.ofMillis(10))
+        // The holder can change during a wait: for example, a yield names whoever has used the most time so far.
+        await().atMost(TIMEOUT).pollInterval(Duration.ofMillis(10))
                 .failFast(() -> assertThat(loadFailure).isNull())
-                .until(() -> WhyCommand.waits(broker), found -> found.containsKey(reason.label()));
-        assertThat(waits.get(reason.label())).contains(expected.holder);
+                .untilAsserted(() -> assertThat(WhyCommand.waits(broker))
+                        .hasEntrySatisfying(reason.label(), holder -> assertThat(holder).contains(expected.holder)));
     }
 
     /** The same limit pauses reading for both causes. */
@@ -100,7 +101,7 @@ class WaitReasonTest {
         repeat(() -> write(client, "SEND\ndestination:/queue/q\npersistent:true\n\n" + "x".repeat(50_000) + "\0"));
         await().atMost(TIMEOUT).until(() -> broker.counters().parkedMessages() > 6);
 
-        assertThat(WhyCommand.waits(broker)).containsOnlyKeys(WaitReason.ALARM.label());
+        assertThat(waitsAfterYielding()).containsOnlyKeys(WaitReason.ALARM.label());
     }
 
     @Test
@@ -262,7 +263,13 @@ class WaitReasonTest {
         broker = started;
         channel = connect();
         channel.queueDeclare(QUEUE, true, false, false, null);
-        assertThat(WhyCommand.waits(broker)).isEmpty();
+        assertThat(waitsAfterYielding()).isEmpty();
+    }
+
+    /** Any request can use up its time slice on a slow machine, and its connection then yields briefly. */
+    private Map<String, String> waitsAfterYielding() {
+        return await().atMost(TIMEOUT).pollDelay(Duration.ZERO)
+                .until(() -> WhyCommand.waits(broker), found -> !found.containsKey(WaitReason.YIELDING.label()));
     }
 
     /** The test closes the socket, because an orderly close would wait too. */
