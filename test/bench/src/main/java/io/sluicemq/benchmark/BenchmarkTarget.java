@@ -40,10 +40,15 @@ sealed interface BenchmarkTarget permits IsolationTarget, SluiceMqClusterTarget,
         return LoadGeneratorProcess.measure(sandbox, running, scenario, timing);
     }
 
-    /** A started peer's loopback port and process IDs. */
-    record Instance(int port, List<Long> pids) {
+    /** A started peer's loopback port, its process IDs, and the options that every load on it needs. */
+    record Instance(int port, List<Long> pids, List<String> loadOptions) {
         public Instance {
             pids = List.copyOf(pids);
+            loadOptions = List.copyOf(loadOptions);
+        }
+
+        Instance(int port, List<Long> pids) {
+            this(port, pids, List.of());
         }
     }
 

@@ -79,6 +79,7 @@ final class LoadGeneratorProcess {
             Class<?> main)
             throws BenchmarkTargetException {
         List<String> arguments = new ArrayList<>(options);
+        arguments.addAll(running.loadOptions());
         arguments.addAll(List.of(
                 "--uri",
                 (options.contains("--ca") ? "amqps" : "amqp") + "://guest:guest@127.0.0.1:" + running.port(),

@@ -98,7 +98,8 @@ final class RabbitMqTarget implements IsolationTarget {
             throws BenchmarkTargetException, InterruptedException {
         List<Node> started = startNodes(sandbox, tls, settings);
         return new Instance(started.getLast().clientPort(),
-                started.stream().flatMap(node -> ProcessSandbox.processTree(node.process()).stream()).toList());
+                started.stream().flatMap(node -> ProcessSandbox.processTree(node.process()).stream()).toList(),
+                quorum ? List.of("--queue-args=x-queue-type=quorum") : List.of());
     }
 
     List<Node> startNodes(ProcessSandbox sandbox, boolean tls, String settings)
@@ -141,18 +142,6 @@ final class RabbitMqTarget implements IsolationTarget {
                 ssl_options.keyfile = %2$s/server.key
                 ssl_options.verify = verify_none
                 """.formatted(port, sandbox.directory());
-    }
-
-    @Override
-    public BenchmarkMeasurement measure(
-            ProcessSandbox sandbox, Instance running, BenchmarkScenario scenario, BenchmarkDuration timing)
-            throws BenchmarkTargetException, InterruptedException {
-        List<String> options = new ArrayList<>(scenario.options());
-        if (quorum) {
-            options.add("--queue-args=x-queue-type=quorum");
-        }
-        return LoadGeneratorProcess.result(sandbox, LoadGeneratorProcess.begin(sandbox, running, options, timing),
-                timing);
     }
 
     private static String nodeName(int port) {
