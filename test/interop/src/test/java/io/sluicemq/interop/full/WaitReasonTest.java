@@ -86,7 +86,7 @@ class WaitReasonTest {
 
         expected.provoke.execute();
 
-        // The holder can change during a wait: for example, a yield names whoever has used the most time so far.
+        // The holder can change during a wait: for example, YIELDING names the holder with the highest usage.
         await().atMost(TIMEOUT).pollInterval(Duration.ofMillis(10))
                 .failFast(() -> assertThat(loadFailure).isNull())
                 .untilAsserted(() -> assertThat(WhyCommand.waits(broker))
