@@ -84,6 +84,10 @@ final class ForwardedResponse {
         try {
             ForwardedHttpCodec.writeResponse(new DataOutputStream(out), response);
             out.endPart(LAST);
+        } catch (IOException e) {
+            // If the body's source has failed, the receiver is still waiting for a part.
+            LOG.debug("Aborting the response to a forwarded HTTP request", e);
+            handOver(FAILED);
         } catch (RuntimeException e) {
             LogEvent.REQUEST_FAILED.log(LOG, "Internal error in the response to a forwarded HTTP request", e);
             handOver(FAILED);

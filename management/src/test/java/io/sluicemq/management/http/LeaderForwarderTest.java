@@ -15,6 +15,7 @@ import java.util.Map;
 import java.util.Random;
 import java.util.concurrent.CompletableFuture;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
@@ -64,6 +65,17 @@ class LeaderForwarderTest {
         }));
 
         assertThatThrownBy(response::body).hasRootCauseMessage("the leader failed to write the response");
+    }
+
+    /** The test's timeout is below the one after which the leader would report the failure anyway. */
+    @Test
+    @Timeout(60)
+    void shouldReportAnUnreadableBodyToTheWaitingFollower() {
+        ApiResponse unreadable = ApiResponse.chunkedJson(_ -> {
+            throw new IOException("expected by the test");
+        });
+
+        assertThatThrownBy(() -> forward(unreadable)).hasRootCauseMessage("the leader failed to write the response");
     }
 
     private ApiResponse forward(ApiResponse response) {

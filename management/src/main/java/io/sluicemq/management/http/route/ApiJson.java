@@ -20,7 +20,6 @@ import org.jspecify.annotations.Nullable;
 import tools.jackson.core.JacksonException;
 import tools.jackson.core.StreamReadConstraints;
 import tools.jackson.core.StreamWriteFeature;
-import tools.jackson.core.exc.JacksonIOException;
 import tools.jackson.core.json.JsonFactory;
 import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.ObjectWriter;
@@ -73,8 +72,12 @@ public final class ApiJson {
                 .without(SerializationFeature.FLUSH_AFTER_WRITE_VALUE);
         try (SequenceWriter array = writer.writeValuesAsArray(out)) {
             items.stream().map(toJson).filter(Objects::nonNull).forEach(array::write);
-        } catch (JacksonIOException e) {
-            throw e.getCause();
+        } catch (JacksonException e) {
+            // Within a record, Jackson reports a failure of the stream as a DatabindException.
+            if (e.getCause() instanceof IOException cause) {
+                throw cause;
+            }
+            throw e;
         }
     }
 
