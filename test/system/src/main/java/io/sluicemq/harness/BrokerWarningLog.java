@@ -4,17 +4,18 @@ import ch.qos.logback.classic.Level;
 import ch.qos.logback.classic.Logger;
 import ch.qos.logback.classic.LoggerContext;
 import ch.qos.logback.classic.spi.ILoggingEvent;
+import ch.qos.logback.classic.spi.ThrowableProxyUtil;
 import ch.qos.logback.core.AppenderBase;
 import java.util.List;
 import java.util.concurrent.ConcurrentLinkedQueue;
 import org.slf4j.LoggerFactory;
 
-/** Captures an embedded broker's warnings and errors. Thread-safe. */
+/** Captures the warnings and errors of all embedded brokers in this JVM, also those of earlier tests. Thread-safe. */
 public final class BrokerWarningLog implements AutoCloseable {
 
     private static final String BROKER = "io.sluicemq";
 
-    /** Level, logger and message as {@code text}; {@code trace} is set if the line has a stack trace. */
+    /** Level, logger and message as {@code text}; {@code trace} is set if a stack trace follows them. */
     public record Line(String text, boolean trace) {}
 
     private final ConcurrentLinkedQueue<Line> lines = new ConcurrentLinkedQueue<>();
@@ -22,8 +23,10 @@ public final class BrokerWarningLog implements AutoCloseable {
         @Override
         protected void append(ILoggingEvent event) {
             if (event.getLevel().isGreaterOrEqual(Level.WARN)) {
-                lines.add(new Line(event.getLevel() + " " + event.getLoggerName() + ": " + event.getFormattedMessage(),
-                        event.getThrowableProxy() != null));
+                String text = event.getLevel() + " " + event.getLoggerName() + ": " + event.getFormattedMessage();
+                lines.add(event.getThrowableProxy() == null
+                        ? new Line(text, false)
+                        : new Line(text + "\n" + ThrowableProxyUtil.asString(event.getThrowableProxy()), true));
             }
         }
     };
