@@ -152,9 +152,7 @@ public record RoutingResult(QueueProxy[] targets, long[] journaledIds, boolean i
         QueueProxy[] matching = new QueueProxy[targets.length];
         for (int i = 0, end = anycast == null ? targets.length : anycast.from; i < end; i++) {
             QueueProxy target = targets[i];
-            if (target.queue().options().accepts(properties, publisher)
-                    && BindingFilter.anyAccepts(filters.get(target), properties)
-                    && !isCovered(target, matching, count)) {
+            if (accepts(target, properties, publisher) && !isCovered(target, matching, count)) {
                 matching[count++] = target;
                 if (target.queue().options().filter() instanceof RouteFilter filter) {
                     filter.onRouted(message);
@@ -172,6 +170,12 @@ public record RoutingResult(QueueProxy[] targets, long[] journaledIds, boolean i
             }
         }
         return count == targets.length ? this : count == 0 ? EMPTY : of(Arrays.copyOf(matching, count));
+    }
+
+    /** Returns whether a target's selectors and no-local filter accept a message. It records and chooses nothing. */
+    public boolean accepts(QueueProxy target, MessageProperties properties, @Nullable String publisher) {
+        return target.queue().options().accepts(properties, publisher)
+                && BindingFilter.anyAccepts(filters.get(target), properties);
     }
 
     /** Returns the targets of both routes, to which {@link #forMessage} was already applied. */

@@ -38,7 +38,7 @@ class DeadLetterWaitTest {
     private final TestClient client = broker.connect(0);
 
     /** Selects the bodies that start with its text. A body that ends with "!" is too costly to evaluate at once. */
-    private record PrefixFilter(String text) implements MessageFilter {
+    record PrefixFilter(String text) implements MessageFilter {
         @Override
         public boolean matches(Message message) {
             return message.body()[0] == text.charAt(0);

@@ -14,6 +14,7 @@ import io.sluicemq.broker.engine.TestBroker.RecordingCallback;
 import io.sluicemq.broker.engine.TestBroker.TestClient;
 import io.sluicemq.broker.engine.TestBroker.TestFormat;
 import io.sluicemq.broker.queue.Queue;
+import io.sluicemq.broker.routing.BindingFilter;
 import io.sluicemq.broker.settings.AddressFullPolicy;
 import io.sluicemq.broker.settings.AddressRule;
 import io.sluicemq.broker.settings.AddressSettings;
@@ -41,7 +42,9 @@ class SharedExchangeCycleTest {
     private TestClient client;
 
     private void start(String exchangeType, Map<String, Object> arguments, String... limitedAddresses) {
-        broker = JournaledTestBroker.open(new JournaledTestBroker.Setup(2).withMemory(1 << 20).withAddressSettings(
+        JournaledTestBroker.Setup setup =
+                new JournaledTestBroker.Setup(2).withMemory(1 << 20).withFilters(DeadLetterWaitTest.PrefixFilter::new);
+        broker = JournaledTestBroker.open(setup.withAddressSettings(
                 new AddressSettings(Stream.of(limitedAddresses).map(each -> AddressRule.of(each)
                         .with(MAX_SIZE_MESSAGES, (long) LIMIT).with(ADDRESS_FULL_POLICY, AddressFullPolicy.BLOCK))
                         .toList())));
@@ -58,7 +61,10 @@ class SharedExchangeCycleTest {
 
     private void declareBound(String queue, Map<String, Object> arguments) {
         client.declaresDurable(queue, arguments);
-        BindingSpec binding = new BindingSpec("x", queue, false, queue, Map.of());
+        bind(new BindingSpec("x", queue, false, queue, Map.of()));
+    }
+
+    private void bind(BindingSpec binding) {
         client.<Void>asks(reply -> client.client.topology().bind(binding, reply)).result();
     }
 
@@ -80,14 +86,36 @@ class SharedExchangeCycleTest {
         TestClient producer = broker.connect(1);
         for (int millis = 0; millis < OUTAGE_MILLIS; millis++) {
             if (confirms.isEmpty() || confirms.getLast().done) {
-                confirms.add(producer.publishesConfirmed(new Message(TestFormat.INSTANCE,
-                        exchanges[confirms.size() % exchanges.length], "work", List.of(),
-                        (TestFormat.DELAY_PREFIX + DELAY_MILLIS).getBytes(UTF_8), new byte[1], true, 0, Message.NO_TTL,
-                        null)));
+                confirms.add(producer.publishesConfirmed(delayed(exchanges[confirms.size() % exchanges.length], "m")));
             }
             settleAll("work", Outcome.REJECTED);
             broker.advanceMillis(1);
         }
+    }
+
+    private void rejectBeforeMessagesThatFillTheExchange(String body) {
+        for (int i = 0; i < 100 + LIMIT; i++) {
+            confirms.add(client.publishesConfirmed(delayed(i < 100 ? "" : "x", body)));
+        }
+        broker.advanceMillis(DELAY_MILLIS);
+        settleAll("work", Outcome.REJECTED);
+    }
+
+    private static Message delayed(String exchange, String body) {
+        return new Message(TestFormat.INSTANCE, exchange, "work", List.of(),
+                (TestFormat.DELAY_PREFIX + DELAY_MILLIS).getBytes(UTF_8), body.getBytes(UTF_8), true, 0, Message.NO_TTL,
+                null);
+    }
+
+    /** The exchange delays the dead letters of "work" for "second". The queue "slow" has a message and no consumer. */
+    private void declareSlowSibling(Map<String, Object> arguments, BindingSpec binding) {
+        start("x-delayed-message", Map.of("x-delayed-type", "direct"), "x");
+        declareBound("work", deadLettersTo("x", "second", "at-least-once"));
+        declareBound("second", Map.of());
+        client.declaresDurable("slow", arguments);
+        client.publishes(TestBroker.persistent("", "slow", "s"));
+        bind(binding);
+        assertThat(client.depth("slow")).isOne();
     }
 
     private int settleAll(String queue, Outcome outcome) {
@@ -110,13 +138,17 @@ class SharedExchangeCycleTest {
             broker = broker.crashAndReopen();
             client = broker.connect(0);
         }
+        assertThat(acceptAll(queues)).isEqualTo(confirms.size());
+        assertThat(held()).isZero();
+    }
+
+    private int acceptAll(String... queues) {
         int accepted = 0;
         for (int round = 0; round < confirms.size(); round++) {
             broker.advanceMillis(DELAY_MILLIS);
             accepted += Stream.of(queues).mapToInt(each -> settleAll(each, Outcome.ACCEPTED)).sum();
         }
-        assertThat(accepted).isEqualTo(confirms.size());
-        assertThat(held()).isZero();
+        return accepted;
     }
 
     @ParameterizedTest
@@ -191,16 +223,51 @@ class SharedExchangeCycleTest {
             client.does(() -> link.ask(2, 100L));
             assertThat(broker.queue("second").account().usedMessages()).isPositive();
         }
-        for (int i = 0; i < 100 + LIMIT; i++) {
-            confirms.add(client.publishesConfirmed(TestBroker.persistent(i < 100 ? "" : "x", "work", "m")));
-        }
 
-        settleAll("work", Outcome.REJECTED);
+        rejectBeforeMessagesThatFillTheExchange("m");
 
         assertThat(client.depth("second")).isOne();
         client.<Long>asks(reply -> client.client.topology().purgeQueue("second", reply)).result();
         confirms.removeFirst();
         assertThat(client.depth("second")).isOne();
         assertThatEveryMessageArrives(false, "second");
+    }
+
+    @ParameterizedTest
+    @CsvSource({"direct, at-most-once", "direct, at-least-once", "x-delayed-message, at-least-once"})
+    void shouldNotWaitForAStreamToBecomeEmpty(String exchangeType, String strategy) {
+        start(exchangeType, exchangeType.equals("direct") ? Map.of() : Map.of("x-delayed-type", "direct"), "x");
+        declareBound("work", deadLettersTo("x", "second", strategy));
+        declareBound("second", Map.of("x-queue-type", "stream"));
+
+        rejectBeforeMessagesThatFillTheExchange("m");
+        confirms.forEach(_ -> broker.advanceMillis(DELAY_MILLIS));
+
+        assertThat(client.depth("second")).isEqualTo(confirms.size());
+    }
+
+    /** The selector is evaluated in slices if the body ends with an exclamation mark. */
+    @ParameterizedTest
+    @CsvSource({"false, m", "true, m", "false, m!", "true, m!"})
+    void shouldNotWaitForAQueueWhoseSelectorExcludesTheDeadLetter(boolean inBinding, String body) {
+        declareSlowSibling(inBinding ? Map.of() : Map.of("x-filter", "s"), new BindingSpec("x", "slow", false, "second",
+                inBinding ? Map.of(BindingFilter.SELECTOR, "s") : Map.of()));
+
+        rejectBeforeMessagesThatFillTheExchange(body);
+
+        assertThat(acceptAll("second")).isEqualTo(confirms.size());
+    }
+
+    @ParameterizedTest
+    @CsvSource({"s", "s!"})
+    void shouldWaitForAQueueOnlyWhileItIsBound(String body) {
+        BindingSpec binding = new BindingSpec("x", "slow", false, "second", Map.of());
+        declareSlowSibling(Map.of("x-filter", "s"), binding);
+        rejectBeforeMessagesThatFillTheExchange(body);
+        assertThat(acceptAll("second")).isZero();
+
+        client.<Void>asks(reply -> client.client.topology().unbind(binding, reply)).result();
+
+        assertThat(acceptAll("second")).isEqualTo(confirms.size());
     }
 }

@@ -92,6 +92,11 @@ final class StreamStore implements QueueStore {
         releaseTopicCharge(entry.charge());
     }
 
+    @Override
+    public boolean chargesMulticastAddress() {
+        return false;
+    }
+
     /** No consumer would release the capacity. The record of a chunked body holds its chunks. */
     private void releaseTopicCharge(@Nullable MessageCapacityCharge charge) {
         if (charge != null) {

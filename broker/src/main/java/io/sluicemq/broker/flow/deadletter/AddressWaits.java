@@ -1,5 +1,6 @@
 package io.sluicemq.broker.flow.deadletter;
 
+import io.sluicemq.api.message.Message;
 import io.sluicemq.api.topology.QueueKind;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.broker.eventloop.QueueProxy;
@@ -29,29 +30,43 @@ final class AddressWaits implements DeadLetterWait.Waiter, CapacityOverdraft {
         /** Returns whether the account may give way to the dead letter if it has these targets. */
         boolean mayPass(CapacityAccount full, List<QueueProxy> targets);
 
-        /** Returns the queues to which a delay queue would pass the dead letter, or null if it could not route it. */
-        @Nullable
-        List<QueueProxy> targetsAfter(Queue delayQueue);
-
         /** Tests the admission again, because the address has given way. */
         void resume();
     }
 
     private final Queue source;
+    private final Message deadLetter;
+    private final DeadLetterRouter router;
     private final Request request;
     /** Kept until admission, because the dead letter reserves all its accounts again after each wait. */
     private final List<CapacityAccount> passed = new ArrayList<>(0);
     private List<DeadLetterWait> waits = List.of();
+    /** The queues that the dead letter enters first, which may be delay queues. */
+    private List<QueueProxy> directTargets = List.of();
     private @Nullable CapacityAccount awaited;
     private @Nullable EmptyTargetsWatch watch;
 
-    AddressWaits(Queue source, Request request) {
+    AddressWaits(Queue source, Message deadLetter, DeadLetterRouter router, Request request) {
         this.source = source;
+        this.deadLetter = deadLetter;
+        this.router = router;
         this.request = request;
     }
 
     void begin(CapacityAccount full, List<QueueProxy> targets) {
-        end();
+        directTargets = targets;
+        awaitTargets(full, targets);
+    }
+
+    /** A delay queue routes a message when it is due, so the queues after it may have changed. */
+    void onRoutesChanged() {
+        if (awaited instanceof CapacityAccount full) {
+            awaitTargets(full, directTargets);
+        }
+    }
+
+    private void awaitTargets(CapacityAccount full, List<QueueProxy> targets) {
+        stopAwaitingTargets();
         awaited = full;
         boolean mayGiveWay = request.mayPass(full, targets);
         waits = targets.stream().map(QueueProxy::queue)
@@ -70,6 +85,11 @@ final class AddressWaits implements DeadLetterWait.Waiter, CapacityOverdraft {
 
     void end() {
         awaited = null;
+        router.unwatchRoutes(this);
+        stopAwaitingTargets();
+    }
+
+    private void stopAwaitingTargets() {
         source.alarm().endWaits(this);
         if (watch != null) {
             watch.cancel();
@@ -117,7 +137,13 @@ final class AddressWaits implements DeadLetterWait.Waiter, CapacityOverdraft {
             if (remaining.poll() instanceof QueueProxy target) {
                 Runnable listener = () -> target.queue().loop().send(source.loop(), () -> onEmpty(target));
                 cancellation = () -> target.run(source.loop(), () -> target.queue().cancelWhenEmpty(listener));
-                target.run(source.loop(), () -> target.queue().whenEmpty(listener));
+                target.run(source.loop(), () -> {
+                    if (target.queue().store().chargesMulticastAddress()) {
+                        target.queue().whenEmpty(listener);
+                    } else {
+                        target.queue().loop().execute(listener); // a stream never becomes empty
+                    }
+                });
             } else if (request.mayPass(full, targets)) {
                 pass(full);
             }
@@ -129,11 +155,12 @@ final class AddressWaits implements DeadLetterWait.Waiter, CapacityOverdraft {
             }
             if (target.queue().kind().disposal() != QueueKind.Disposal.ROUTE) {
                 awaitNext();
-            } else if (request.targetsAfter(target.queue()) instanceof List<QueueProxy> later) {
-                // The messages of a delay queue still count against the address in the queues that they have entered.
-                begin(full, Stream.concat(targets.stream().filter(each -> !each.equals(target)), later.stream())
-                        .toList());
+                return;
             }
+            // The messages of a delay queue still count against the address in the queues that they have entered.
+            router.watchRoutes(AddressWaits.this);
+            cancellation = router.routeAsDue(source, target.queue(), deadLetter, later -> awaitTargets(full,
+                    Stream.concat(targets.stream().filter(each -> !each.equals(target)), later.stream()).toList()));
         }
 
         void cancel() {

@@ -111,7 +111,7 @@ final class DeadLetterRequest extends MessageAdmissionRequest implements Address
     @Override
     protected void onAwaitCapacity(CapacityAccount full) {
         if (waits == null) {
-            waits = new AddressWaits(source.queue(), this);
+            waits = new AddressWaits(source.queue(), message(), context.router, this);
         }
         waits.begin(full, List.of(targets()));
     }
@@ -119,11 +119,6 @@ final class DeadLetterRequest extends MessageAdmissionRequest implements Address
     @Override
     public void resume() {
         context.admission.restart(this);
-    }
-
-    @Override
-    public @Nullable List<QueueProxy> targetsAfter(Queue delayQueue) {
-        return context.router.routeAsDue(source.queue(), delayQueue, message());
     }
 
     @Override
@@ -347,6 +342,9 @@ final class DeadLetterRequest extends MessageAdmissionRequest implements Address
     }
 
     private void end() {
+        if (waits != null) {
+            waits.end();
+        }
         message().releaseBody();
         uncharged = true; // the request briefly remains in the wait queue
         context.publisher.onEnded(source.queue(), wasBlocked, replaced);

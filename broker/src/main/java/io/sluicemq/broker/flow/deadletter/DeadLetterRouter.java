@@ -34,11 +34,13 @@ import io.sluicemq.broker.settings.options.QueueOptions;
 import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.LinkedHashMap;
+import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.TimeUnit;
 import java.util.function.BiPredicate;
+import java.util.function.Consumer;
 import java.util.function.IntConsumer;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -81,6 +83,7 @@ final class DeadLetterRouter {
     private final Set<Queue> yielding = new HashSet<>(0);
 
     private final Map<Queue, HeldDeadLetters> held = new LinkedHashMap<>(0);
+    private final Set<AddressWaits> routeDependentWaits = new LinkedHashSet<>(0);
     private final LogRateLimiter logLimiter = new LogRateLimiter(TimeUnit.SECONDS.toNanos(10));
 
     DeadLetterRouter(
@@ -126,6 +129,7 @@ final class DeadLetterRouter {
 
     void retryAll() {
         held.values().forEach(HeldDeadLetters::scheduleRetry);
+        List.copyOf(routeDependentWaits).forEach(AddressWaits::onRoutesChanged);
     }
 
     /** Routes a dead letter, and then submits, drops or holds it. */
@@ -235,26 +239,47 @@ final class DeadLetterRouter {
     }
 
     /**
-     * Returns the queues that a dead letter may enter after a delay queue, with their overdue queues; null above the
-     * matching work limit. Selectors are not evaluated.
+     * Finds the queues that a dead letter may enter after a delay queue, with their overdue queues.
+     *
+     * @param found runs in a later task if the selectors are costly, and never above the matching work limit
+     * @return cancels the search
      */
-    @Nullable
-    List<QueueProxy> routeAsDue(Queue source, Queue delayQueue, Message deadLetter) {
+    Runnable routeAsDue(Queue source, Queue delayQueue, Message deadLetter, Consumer<List<QueueProxy>> found) {
         RoutingTable<QueueProxy> table = host.table();
         Exchange<QueueProxy> exchange = table.exchange(requireNonNull(delayQueue.options().deadLetterExchange()));
-        if (!route(source, table, exchange, new MessageProperties(DueMessages.unrouted(deadLetter)), true)) {
-            return null;
+        MessageProperties properties = new MessageProperties(DueMessages.unrouted(deadLetter));
+        if (!route(source, table, exchange, properties, true)) {
+            return () -> {};
         }
-        List<QueueProxy> targets = new ArrayList<>();
-        for (QueueProxy target : RoutingResult.of(routes).targets()) {
-            String overdue = DelayedExchange.overdueQueueName(delayQueue.name(), target.queue().name());
-            if (table.queue(overdue) instanceof QueueProxy existing) {
-                targets.add(existing);
-            }
-            targets.add(target);
-        }
+        RoutingResult route = RoutingResult.of(routes);
         routes.clear();
-        return targets;
+        SlicedEvaluation evaluation = new SlicedEvaluation(properties, route.selectors());
+        Runnable report = () -> {
+            if (!evaluation.isCancelled()) {
+                found.accept(DueMessages.possibleTargets(table, delayQueue, route, properties));
+            }
+        };
+        long cost = route.filterCost(properties);
+        if (cost > SlicedEvaluation.MAX_IMMEDIATE_COST) {
+            evaluation.start(tasks.matching(), report);
+        } else {
+            chargeWork(source, cost);
+            report.run();
+        }
+        return evaluation::cancel;
+    }
+
+    /** Reports each change of the routes to the waits. Call before {@link #routeAsDue}, so that they miss none. */
+    void watchRoutes(AddressWaits waits) {
+        if (routeDependentWaits.add(waits)) {
+            routeWatchers.accept(1);
+        }
+    }
+
+    void unwatchRoutes(AddressWaits waits) {
+        if (routeDependentWaits.remove(waits)) {
+            routeWatchers.accept(-1);
+        }
     }
 
     private Message annotated(SourceMessage source) {

@@ -4,14 +4,17 @@ import static java.util.Objects.requireNonNull;
 
 import io.sluicemq.api.message.ArrivalAddresses;
 import io.sluicemq.api.message.Message;
+import io.sluicemq.api.message.MessageProperties;
 import io.sluicemq.api.topology.QueueKind;
 import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
 import io.sluicemq.base.ImmutableCopy;
 import io.sluicemq.broker.eventloop.QueueProxy;
+import io.sluicemq.broker.eventloop.RoutingResult;
 import io.sluicemq.broker.flow.MulticastAccounts;
 import io.sluicemq.broker.flow.RoutingView;
 import io.sluicemq.broker.queue.Queue;
 import io.sluicemq.broker.routing.DelayedExchange;
+import io.sluicemq.broker.routing.RoutingTable;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
@@ -64,6 +67,22 @@ record DueMessages(RoutingView host, GrowthAdmission growth,
         long waitedMillis = message.notBeforeMillis() - message.publishedMillis();
         return message.afterDelay(message.extraKeys())
                 .delay(nowMillis, Math.clamp(2 * waitedMillis, MIN_RETRY_MILLIS, MAX_RETRY_MILLIS));
+    }
+
+    /** Returns the targets whose selectors accept a due message, each after its overdue queue if it has one. */
+    static List<QueueProxy> possibleTargets(
+            RoutingTable<QueueProxy> table, Queue delayQueue, RoutingResult route, MessageProperties properties) {
+        List<QueueProxy> targets = new ArrayList<>();
+        for (QueueProxy target : route.targets()) {
+            if (route.accepts(target, properties, null)) {
+                String overdue = DelayedExchange.overdueQueueName(delayQueue.name(), target.queue().name());
+                if (table.queue(overdue) instanceof QueueProxy existing) {
+                    targets.add(existing);
+                }
+                targets.add(target);
+            }
+        }
+        return targets;
     }
 
     /** Returns a copy that is due and has yet to be routed, as in the overdue queue of a shared limit. */

@@ -42,6 +42,11 @@ public interface QueueStore {
         return false;
     }
 
+    /** Returns whether its messages count against the exchange or topic that routed them. */
+    default boolean chargesMulticastAddress() {
+        return true;
+    }
+
     /** Accepts a message that the account counts. Returns false if it was released for lack of a journal record. */
     boolean add(Message message, long position, int portion);
 

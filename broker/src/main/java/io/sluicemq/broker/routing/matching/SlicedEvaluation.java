@@ -19,6 +19,7 @@ public final class SlicedEvaluation {
 
     private final MessageProperties properties;
     private final ArrayDeque<MessageFilter> remaining;
+    private boolean cancelled;
 
     public SlicedEvaluation(MessageProperties properties, List<MessageFilter> selectors) {
         this.properties = properties;
@@ -45,6 +46,12 @@ public final class SlicedEvaluation {
 
     /** Ends the evaluation after its current turn. */
     public void cancel() {
+        cancelled = true;
         remaining.clear();
+    }
+
+    /** Returns whether the results of some selectors may be missing when the evaluation ends. */
+    public boolean isCancelled() {
+        return cancelled;
     }
 }
