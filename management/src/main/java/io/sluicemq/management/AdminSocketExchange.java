@@ -36,9 +36,6 @@ public final class AdminSocketExchange extends InputStream {
     private int status;
     private boolean moreChunks;
 
-    /** A server at its connection limit ends a chunked body by closing the connection. */
-    private boolean endsWithConnection;
-
     /** The unread bytes of the body, or of its current chunk. */
     private long remaining;
 
@@ -73,7 +70,9 @@ public final class AdminSocketExchange extends InputStream {
         }
         moreChunks = header("Transfer-Encoding").isPresent();
         int code = Integer.parseInt(statusLine.group(1));
-        endsWithConnection = !moreChunks && header("Content-Length").isEmpty() && code != 204;
+        if (!moreChunks && header("Content-Length").isEmpty() && code != 204) {
+            throw new IOException("the response has neither a length nor chunks");
+        }
         remaining = Long.parseLong(header("Content-Length").orElse("0"));
         return code;
     }
@@ -98,9 +97,6 @@ public final class AdminSocketExchange extends InputStream {
     }
 
     private int readBody(byte[] target, int offset, int length) throws IOException {
-        if (endsWithConnection) {
-            return in.read(target, offset, length);
-        }
         if (remaining == 0 && moreChunks) {
             String line = readLine(); // empty at the end of the previous chunk
             remaining = Long.parseLong(line.isEmpty() ? readLine() : line, 16);

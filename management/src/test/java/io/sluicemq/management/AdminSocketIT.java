@@ -259,4 +259,33 @@ class AdminSocketIT {
             }
         }
     }
+
+    /** A server at its connection limit closes each connection after its response. */
+    @Test
+    void shouldFailAnAbortedBodyOnAConnectionThatCloses() throws Exception {
+        ApiResponse aborted = ApiResponse.chunkedJson(out -> {
+            out.write('[');
+            out.flush();
+            throw new IOException("expected by the test");
+        }).withHeader("Connection", "close");
+        try (AdminSocket _ = AdminSocket.open(directory, 0, () -> _ -> aborted);
+                AdminSocketExchange body = AdminSocketClient.open(directory, "GET", "/", Map.of(), new byte[0])) {
+            assertThat(body.status()).isEqualTo(200);
+            assertThatThrownBy(body::readAllBytes).isInstanceOf(EOFException.class);
+        }
+    }
+
+    @Test
+    void shouldSendChunksToEachClientThatSupportsThem() throws Exception {
+        HttpApi.Responder api = request -> ApiResponse
+                .chunkedJson(out -> out.write(request.rawPath().substring(1).getBytes(StandardCharsets.UTF_8)));
+        String closing = " HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n\r\n";
+        try (AdminSocket socket = AdminSocket.open(directory, 0, () -> api)) {
+            assertThat(raw(socket, "GET /abc" + closing)).endsWith("\r\n\r\n3\r\nabc\r\n0\r\n\r\n")
+                    .doesNotContain("Content-Length");
+            assertThat(raw(socket, "GET /" + closing)).endsWith("\r\n\r\n0\r\n\r\n");
+            assertThat(raw(socket, "HEAD /abc" + closing)).contains(" 200 ").containsOnlyOnce("\r\n\r\n");
+            assertThat(raw(socket, GET.replace("/ ", "/abc "))).endsWith("\r\n\r\nabc");
+        }
+    }
 }

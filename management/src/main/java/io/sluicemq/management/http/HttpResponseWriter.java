@@ -4,6 +4,7 @@ import io.sluicemq.management.http.route.ApiResponse;
 import java.io.IOException;
 import java.io.OutputStream;
 import java.nio.ByteBuffer;
+import org.eclipse.jetty.http.HttpVersion;
 import org.eclipse.jetty.io.EofException;
 import org.eclipse.jetty.server.Request;
 import org.eclipse.jetty.server.Response;
@@ -27,6 +28,10 @@ final class HttpResponseWriter {
         }
         result.headers().forEach(headers::put);
         if (result.writer() != null) {
+            // On a connection that closes, Jetty would omit the framing, and an aborted body would look complete.
+            if (request.getConnectionMetaData().getHttpVersion() == HttpVersion.HTTP_1_1) {
+                headers.put("Transfer-Encoding", "chunked");
+            }
             writeChunked(Response.asBufferedOutputStream(request, response), callback, result.writer());
             return;
         }

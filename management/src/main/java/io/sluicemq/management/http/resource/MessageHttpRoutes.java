@@ -268,8 +268,6 @@ public final class MessageHttpRoutes {
         return ApiResponse.chunked(contentType, out -> {
             try (memory) {
                 writer.writeTo(out);
-            } catch (ApiException e) {
-                throw new IOException(e.getMessage(), e);
             }
         });
     }

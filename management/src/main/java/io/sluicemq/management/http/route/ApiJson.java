@@ -70,8 +70,10 @@ public final class ApiJson {
         ObjectWriter writer = RecordJson.writer()
                 .withoutFeatures(StreamWriteFeature.AUTO_CLOSE_TARGET, StreamWriteFeature.FLUSH_PASSED_TO_STREAM)
                 .without(SerializationFeature.FLUSH_AFTER_WRITE_VALUE);
-        try (SequenceWriter array = writer.writeValuesAsArray(out)) {
+        try {
+            SequenceWriter array = writer.writeValuesAsArray(out);
             items.stream().map(toJson).filter(Objects::nonNull).forEach(array::write);
+            array.close(); // not after a failure, because the closing bracket would make a partial array valid
         } catch (JacksonException e) {
             // Within a record, Jackson reports a failure of the stream as a DatabindException.
             if (e.getCause() instanceof IOException cause) {

@@ -2,6 +2,9 @@ package io.sluicemq.management.http.route;
 
 import io.sluicemq.adminapi.ApiError;
 import io.sluicemq.adminapi.RecordJson;
+import io.sluicemq.api.admin.ClusterUnavailableException;
+import io.sluicemq.api.admin.OperationRejectedException;
+import io.sluicemq.api.shard.ShardUnavailableException;
 import io.sluicemq.base.ImmutableCopy;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
@@ -39,19 +42,26 @@ public record ApiResponse(
         void onSent(boolean complete);
     }
 
-    /** Writes a body, and tells a {@link ConfirmedBody} whether that and the flush succeeded. */
+    /**
+     * Writes a body, and tells a {@link ConfirmedBody} whether that and the flush succeeded.
+     *
+     * @throws IOException also if the broker refuses to read the rest of the body, when it is too late for an error status
+     */
     public static void send(BodyWriter body, OutputStream out) throws IOException {
-        if (!(body instanceof ConfirmedBody confirmed)) {
-            body.writeTo(out);
-            return;
-        }
         boolean complete = false;
         try {
             body.writeTo(out);
-            out.flush();
+            if (body instanceof ConfirmedBody) {
+                out.flush();
+            }
             complete = true;
+        } catch (ApiException | OperationRejectedException | ClusterUnavailableException
+                | ShardUnavailableException e) {
+            throw new IOException(e.getMessage(), e);
         } finally {
-            confirmed.onSent(complete);
+            if (body instanceof ConfirmedBody confirmed) {
+                confirmed.onSent(complete);
+            }
         }
     }
 

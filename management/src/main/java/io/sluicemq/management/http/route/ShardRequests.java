@@ -141,7 +141,12 @@ public final class ShardRequests {
         if (response.status() >= 300) {
             throw errorOf(response);
         }
-        return ApiJson.readAny(response.body());
+        try {
+            return ApiJson.readAny(response.body());
+        } catch (UncheckedIOException e) {
+            throw new ApiException(503, "shard_unavailable",
+                    "shard " + shard + " has aborted its response: " + e.getMessage());
+        }
     }
 
     /**

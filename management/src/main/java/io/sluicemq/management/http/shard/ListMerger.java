@@ -1,13 +1,11 @@
 package io.sluicemq.management.http.shard;
 
-import io.sluicemq.management.http.route.ApiException;
 import io.sluicemq.management.http.route.ApiJson;
 import io.sluicemq.management.http.route.ApiRequest;
 import io.sluicemq.management.http.route.ApiResponse;
 import io.sluicemq.management.http.route.ColumnSelection;
 import io.sluicemq.management.http.route.ListPaginator;
 import io.sluicemq.management.http.route.ShardRequests;
-import java.io.IOException;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
@@ -57,15 +55,7 @@ final class ListMerger {
                 .id(Item::mergedId).key(sort, Item::sortKey).page(call, new ArrayList<>(items.values()));
         page = selected.items();
         fetchBatch();
-        ApiResponse.BodyWriter body =
-                Objects.requireNonNull(selected.toResponse(this::nextRow, ColumnSelection.of(call)).writer());
-        return ApiResponse.chunkedRows(page.size(), out -> {
-            try {
-                body.writeTo(out);
-            } catch (ApiException e) {
-                throw new IOException(e.getMessage(), e);
-            }
-        });
+        return selected.toResponse(this::nextRow, ColumnSelection.of(call));
     }
 
     /** Passes on each entry of each shard with its merged ID, and parses one shard's response at a time. */

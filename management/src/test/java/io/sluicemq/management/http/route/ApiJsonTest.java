@@ -1,7 +1,10 @@
 package io.sluicemq.management.http.route;
 
+import static java.nio.charset.StandardCharsets.UTF_8;
+import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.io.OutputStream;
 import java.util.List;
@@ -51,5 +54,15 @@ class ApiJsonTest {
     void shouldNotReportAnInternalErrorAsADisconnectedClient() {
         assertThatThrownBy(() -> ApiJson.writeArray(OutputStream.nullOutputStream(), List.of("x"), FaultyRow::new))
                 .isInstanceOf(RuntimeException.class).hasRootCauseMessage("expected by the test");
+    }
+
+    @Test
+    void shouldNotCloseAPartialArray() {
+        ByteArrayOutputStream out = new ByteArrayOutputStream();
+
+        assertThatThrownBy(() -> ApiJson.writeArray(out, List.of(1, 0), each -> LARGE + 1 / each))
+                .isInstanceOf(ArithmeticException.class);
+
+        assertThat(out.toString(UTF_8)).startsWith("[").doesNotEndWith("]");
     }
 }
