@@ -10,11 +10,14 @@ import io.sluicemq.api.consumer.Delivery.Outcome;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.topology.TopologyOperations.BindingSpec;
 import io.sluicemq.api.topology.TopologyOperations.ExchangeSpec;
+import io.sluicemq.base.WildcardPattern;
 import io.sluicemq.broker.engine.TestBroker.RecordingCallback;
 import io.sluicemq.broker.engine.TestBroker.TestClient;
 import io.sluicemq.broker.engine.TestBroker.TestFormat;
 import io.sluicemq.broker.queue.Queue;
 import io.sluicemq.broker.routing.BindingFilter;
+import io.sluicemq.broker.routing.Divert;
+import io.sluicemq.broker.routing.RoutingRules;
 import io.sluicemq.broker.settings.AddressFullPolicy;
 import io.sluicemq.broker.settings.AddressRule;
 import io.sluicemq.broker.settings.AddressSettings;
@@ -24,6 +27,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
@@ -38,6 +42,7 @@ class SharedExchangeCycleTest {
     private static final int MAX_HELD = 2 * (LIMIT + 2 * 64);
 
     private final List<RecordingCallback<?>> confirms = new ArrayList<>();
+    private List<Divert> diverts = List.of();
     private JournaledTestBroker broker;
     private TestClient client;
 
@@ -47,7 +52,7 @@ class SharedExchangeCycleTest {
         broker = JournaledTestBroker.open(setup.withAddressSettings(
                 new AddressSettings(Stream.of(limitedAddresses).map(each -> AddressRule.of(each)
                         .with(MAX_SIZE_MESSAGES, (long) LIMIT).with(ADDRESS_FULL_POLICY, AddressFullPolicy.BLOCK))
-                        .toList())));
+                        .toList()).withRouting(new RoutingRules(diverts, List.of()))));
         client = broker.connect(0);
         ExchangeSpec exchange = new ExchangeSpec("x", exchangeType, true, false, false, arguments);
         client.<Void>asks(reply -> client.client.topology().declareExchange(exchange, reply)).result();
@@ -269,5 +274,39 @@ class SharedExchangeCycleTest {
         client.<Void>asks(reply -> client.client.topology().unbind(binding, reply)).result();
 
         assertThat(acceptAll("second")).isEqualTo(confirms.size());
+    }
+
+    @Test
+    void shouldRememberTheEmptyTargetsWhileOtherBindingsChange() {
+        declareSlowSibling(Map.of(), new BindingSpec("x", "slow", false, "second", Map.of()));
+        client.publishes(TestBroker.persistent("", "second", "s"));
+        rejectBeforeMessagesThatFillTheExchange("m");
+
+        // The two targets are never empty at the same time.
+        for (int i = 0; i < 3; i++) {
+            String target = i % 2 == 0 ? "second" : "slow";
+            settleAll(target, Outcome.ACCEPTED);
+            client.publishes(TestBroker.persistent("", target, "s"));
+            declareBound("unrelated" + i, Map.of());
+        }
+        broker.advanceMillis(DELAY_MILLIS);
+
+        assertThat(client.depth("second")).isEqualTo(2);
+    }
+
+    @Test
+    void shouldNotWaitForTheQueueOfADivert() {
+        diverts = List.of(new Divert("copy", "/", WildcardPattern.of("x"), Divert.Side.TOPIC, null, false,
+                List.of(new Divert.Target("audit.{address}", Divert.Side.QUEUE, null))));
+        start("direct", Map.of(), "x");
+        client.declaresDurable("audit.x", Map.of());
+        declareBound("work", deadLettersTo("x", "second", "at-least-once"));
+        declareBound("second", Map.of());
+
+        rejectBeforeMessagesThatFillTheExchange("m");
+
+        assertThat(client.depth("second")).isOne();
+        assertThat(acceptAll("second")).isEqualTo(confirms.size());
+        assertThat(client.depth("audit.x")).isEqualTo(confirms.size() + LIMIT);
     }
 }

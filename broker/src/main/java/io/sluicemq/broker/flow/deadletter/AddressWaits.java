@@ -4,6 +4,7 @@ import io.sluicemq.api.message.Message;
 import io.sluicemq.api.topology.QueueKind;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.broker.eventloop.QueueProxy;
+import io.sluicemq.broker.eventloop.RoutingResult;
 import io.sluicemq.broker.flow.CapacityOverdraft;
 import io.sluicemq.broker.queue.Queue;
 import io.sluicemq.broker.resource.capacity.CapacityAccount;
@@ -12,6 +13,7 @@ import io.sluicemq.broker.resource.container.DeadLetterWait.Cause;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Set;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
@@ -34,6 +36,15 @@ final class AddressWaits implements DeadLetterWait.Waiter, CapacityOverdraft {
         void resume();
     }
 
+    /** @param route what the waits assume to follow the delay queue; null above the matching work limit */
+    private record DueRoute(Queue delayQueue, @Nullable RoutingResult route) {
+
+        boolean differsFrom(@Nullable RoutingResult current) {
+            return route == null || current == null || !Set.of(route.targets()).equals(Set.of(current.targets()))
+                    || !route.filters().equals(current.filters());
+        }
+    }
+
     private final Queue source;
     private final Message deadLetter;
     private final DeadLetterRouter router;
@@ -43,6 +54,7 @@ final class AddressWaits implements DeadLetterWait.Waiter, CapacityOverdraft {
     private List<DeadLetterWait> waits = List.of();
     /** The queues that the dead letter enters first, which may be delay queues. */
     private List<QueueProxy> directTargets = List.of();
+    private final List<DueRoute> dueRoutes = new ArrayList<>(0);
     private @Nullable CapacityAccount awaited;
     private @Nullable EmptyTargetsWatch watch;
 
@@ -55,13 +67,18 @@ final class AddressWaits implements DeadLetterWait.Waiter, CapacityOverdraft {
 
     void begin(CapacityAccount full, List<QueueProxy> targets) {
         directTargets = targets;
+        dueRoutes.clear();
         awaitTargets(full, targets);
     }
 
-    /** A delay queue routes a message when it is due, so the queues after it may have changed. */
+    /**
+     * A delay queue routes a message when it is due, so the queues after it may have changed. Other changes must not
+     * restart the wait, or clients that often change their bindings would starve it.
+     */
     void onRoutesChanged() {
-        if (awaited instanceof CapacityAccount full) {
-            awaitTargets(full, directTargets);
+        if (awaited instanceof CapacityAccount full && dueRoutes.stream()
+                .anyMatch(each -> each.differsFrom(router.routeAsDue(source, each.delayQueue, deadLetter)))) {
+            begin(full, directTargets);
         }
     }
 
@@ -159,8 +176,12 @@ final class AddressWaits implements DeadLetterWait.Waiter, CapacityOverdraft {
             }
             // The messages of a delay queue still count against the address in the queues that they have entered.
             router.watchRoutes(AddressWaits.this);
-            cancellation = router.routeAsDue(source, target.queue(), deadLetter, later -> awaitTargets(full,
-                    Stream.concat(targets.stream().filter(each -> !each.equals(target)), later.stream()).toList()));
+            RoutingResult route = router.routeAsDue(source, target.queue(), deadLetter);
+            dueRoutes.add(new DueRoute(target.queue(), route));
+            if (route != null) {
+                cancellation = router.selectAsDue(source, target.queue(), deadLetter, route, later -> awaitTargets(full,
+                        Stream.concat(targets.stream().filter(each -> !each.equals(target)), later.stream()).toList()));
+            }
         }
 
         void cancel() {

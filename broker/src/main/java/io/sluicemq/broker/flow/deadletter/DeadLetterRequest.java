@@ -24,7 +24,6 @@ import io.sluicemq.broker.flow.MulticastAccounts;
 import io.sluicemq.broker.flow.RoutingView;
 import io.sluicemq.broker.journal.BrokerJournal;
 import io.sluicemq.broker.observe.metrics.LoopMetrics;
-import io.sluicemq.broker.queue.Queue;
 import io.sluicemq.broker.resource.capacity.CapacityAccount;
 import io.sluicemq.broker.resource.capacity.Charges;
 import io.sluicemq.broker.resource.capacity.ExchangeUsageCharge;
@@ -113,7 +112,11 @@ final class DeadLetterRequest extends MessageAdmissionRequest implements Address
         if (waits == null) {
             waits = new AddressWaits(source.queue(), message(), context.router, this);
         }
-        waits.begin(full, List.of(targets()));
+        // The copy of a divert does not count against the topic that it was copied from.
+        waits.begin(full, Arrays.stream(targets())
+                .filter(each -> !full.kind().isMulticast()
+                        || requireNonNull(exchange()).accountOf(each.queue()) == full)
+                .toList());
     }
 
     @Override

@@ -21,7 +21,6 @@ import io.sluicemq.broker.flow.RoutingView;
 import io.sluicemq.broker.observe.metrics.LoopMetrics;
 import io.sluicemq.broker.queue.Queue;
 import io.sluicemq.broker.resource.memory.LoopMemoryTracker;
-import io.sluicemq.broker.routing.DelayedExchange;
 import io.sluicemq.broker.routing.Exchange;
 import io.sluicemq.broker.routing.MatchingLimitException;
 import io.sluicemq.broker.routing.MessageRouter;
@@ -238,25 +237,32 @@ final class DeadLetterRouter {
         }
     }
 
-    /**
-     * Finds the queues that a dead letter may enter after a delay queue, with their overdue queues.
-     *
-     * @param found runs in a later task if the selectors are costly, and never above the matching work limit
-     * @return cancels the search
-     */
-    Runnable routeAsDue(Queue source, Queue delayQueue, Message deadLetter, Consumer<List<QueueProxy>> found) {
+    /** Returns the route of a dead letter after a delay queue, or null above the matching work limit. */
+    @Nullable
+    RoutingResult routeAsDue(Queue source, Queue delayQueue, Message deadLetter) {
         RoutingTable<QueueProxy> table = host.table();
         Exchange<QueueProxy> exchange = table.exchange(requireNonNull(delayQueue.options().deadLetterExchange()));
-        MessageProperties properties = new MessageProperties(DueMessages.unrouted(deadLetter));
-        if (!route(source, table, exchange, properties, true)) {
-            return () -> {};
+        if (!route(source, table, exchange, new MessageProperties(DueMessages.unrouted(deadLetter)), true)) {
+            return null;
         }
         RoutingResult route = RoutingResult.of(routes);
         routes.clear();
+        return route;
+    }
+
+    /**
+     * Applies the selectors to the result of {@link #routeAsDue}, and adds the overdue queues.
+     *
+     * @param found runs in a later task if the selectors are costly
+     * @return cancels the evaluation
+     */
+    Runnable selectAsDue(
+            Queue source, Queue delayQueue, Message deadLetter, RoutingResult route, Consumer<List<QueueProxy>> found) {
+        MessageProperties properties = new MessageProperties(DueMessages.unrouted(deadLetter));
         SlicedEvaluation evaluation = new SlicedEvaluation(properties, route.selectors());
         Runnable report = () -> {
             if (!evaluation.isCancelled()) {
-                found.accept(DueMessages.possibleTargets(table, delayQueue, route, properties));
+                found.accept(DueMessages.possibleTargets(host.table(), delayQueue, route, properties));
             }
         };
         long cost = route.filterCost(properties);
