@@ -16,7 +16,6 @@ import io.sluicemq.store.replica.ReplicaListener;
 import java.io.Closeable;
 import java.io.IOException;
 import java.net.InetSocketAddress;
-import java.net.ServerSocket;
 import java.nio.ByteBuffer;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -76,11 +75,12 @@ public final class RaftWarmUp {
     private final class Member implements RaftEvents, ReplicaListener, ConsensusLog, Closeable {
         private final MemberIdentity identity;
         private final NodeNetwork network;
-        private int consensusPort;
+        /** The other member needs the port before Ratis binds it. */
+        private final ReservedPort consensusPort = new ReservedPort(HOST);
         private @Nullable Replica replica;
         private volatile @Nullable RaftMember raft;
 
-        Member(String node) {
+        Member(String node) throws IOException {
             identity = MemberIdentity.create(clusterId, node, MemberIdentity.Stage.MEMBER);
             network = new NodeNetwork(node, timeout);
         }
@@ -95,11 +95,7 @@ public final class RaftWarmUp {
 
         NodeNetwork.Route listen() throws IOException {
             int transferPort = network.listen(HOST, 0, () -> this::handle);
-            try (var probe = new ServerSocket()) { // the other member needs the port before Ratis binds it
-                probe.bind(new InetSocketAddress(HOST, 0));
-                consensusPort = probe.getLocalPort();
-            }
-            return new NodeNetwork.Route(HOST, consensusPort, transferPort);
+            return new NodeNetwork.Route(HOST, consensusPort.port(), transferPort);
         }
 
         private byte[] handle(NodeRequest type, byte[] payload) throws IOException {
@@ -117,7 +113,8 @@ public final class RaftWarmUp {
             files.createReplica(Map.of());
             directory.format(membership);
             replica = files.openReplica(this);
-            var options = new RaftMember.Options(new InetSocketAddress(HOST, consensusPort), ELECTION_TIMEOUT, 1);
+            var options =
+                    new RaftMember.Options(new InetSocketAddress(HOST, consensusPort.port()), ELECTION_TIMEOUT, 1);
             var created = new RaftMember(identity, directory, replica, network, options, this);
             created.start();
             raft = created;
@@ -156,7 +153,7 @@ public final class RaftWarmUp {
 
         @Override
         public void close() throws IOException {
-            try (network; var _ = replica) {
+            try (consensusPort; network; var _ = replica) {
                 if (raft != null) {
                     raft().close();
                 }
