@@ -23,9 +23,9 @@ clean_up() {
 }
 trap clean_up EXIT
 
-# free_ports COUNT: prints the first of that many consecutive free ports below the ephemeral range.
+# free_ports COUNT: prints the first of that many consecutive free ports below the ephemeral range and the tests' ports.
 free_ports() {
-    local first=$((20000 + RANDOM % 10000)) next
+    local first=$((10000 + RANDOM % 5000)) next
     for ((next = first; next < first + $1; next++)); do
         if (: < "/dev/tcp/127.0.0.1/$next") 2> /dev/null; then
             first=$((next + 1))

@@ -14,6 +14,7 @@ import com.rabbitmq.client.SaslMechanism;
 import com.rabbitmq.client.impl.LongStringHelper;
 import io.sluicemq.metadata.config.LimitConfigKeys;
 import io.sluicemq.metadata.config.ServerConfigKeys;
+import io.sluicemq.testkit.FreePorts;
 import io.sluicemq.testkit.LogCapture;
 import io.sluicemq.transport.ListenerCounters;
 import java.io.IOException;
@@ -259,8 +260,8 @@ class SluiceMQIT {
 
     @Test
     void shouldCloseConnectionsAndReleasePortOnStop() throws Exception {
-        SluiceMQ broker = SluiceMQ.builder().port(0).start();
-        int port = broker.amqpPort();
+        int port = FreePorts.next();
+        SluiceMQ broker = SluiceMQ.builder().port(port).start();
         CompletableFuture<String> goodbye = new CompletableFuture<>();
         connect(broker.amqpUri()).addShutdownListener(cause -> goodbye.complete(cause.getMessage()));
 

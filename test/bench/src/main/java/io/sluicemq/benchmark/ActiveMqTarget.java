@@ -1,6 +1,7 @@
 package io.sluicemq.benchmark;
 
 import io.sluicemq.bench.BenchmarkProtocol;
+import io.sluicemq.testkit.FreePorts;
 import java.io.File;
 import java.net.URI;
 import java.nio.file.Path;
@@ -44,7 +45,7 @@ record ActiveMqTarget(Path checkout) implements BenchmarkTarget {
     @Override
     public Instance start(ProcessSandbox sandbox, BenchmarkScenario scenario)
             throws BenchmarkTargetException, InterruptedException {
-        int port = ProcessSandbox.freePort();
+        int port = FreePorts.next();
         Process process = sandbox.start(name(), sandbox.directory(), Map.of(), List.of(
                 LoadGeneratorProcess.JAVA,
                 HEAP,

@@ -1,6 +1,7 @@
 package io.sluicemq.benchmark;
 
 import io.sluicemq.bench.BenchmarkProtocol;
+import io.sluicemq.testkit.FreePorts;
 import java.io.IOException;
 import java.io.InputStream;
 import java.nio.charset.StandardCharsets;
@@ -41,7 +42,7 @@ record ArtemisTarget(Path checkout) implements IsolationTarget {
     @Override
     public Instance start(ProcessSandbox sandbox, BenchmarkScenario scenario)
             throws BenchmarkTargetException, InterruptedException {
-        int port = ProcessSandbox.freePort();
+        int port = FreePorts.next();
         Process process = launch(sandbox, port, "", List.of("-Dtls=" + scenario.isTls()));
         return new Instance(port, ProcessSandbox.processTree(process));
     }
@@ -54,7 +55,7 @@ record ArtemisTarget(Path checkout) implements IsolationTarget {
     @Override
     public Instance startWithLimitedMemory(ProcessSandbox sandbox)
             throws BenchmarkTargetException, InterruptedException {
-        int port = ProcessSandbox.freePort();
+        int port = FreePorts.next();
         // 90% is the default, which the other benchmarks disable because they share the machine's disk.
         Process process = launch(sandbox, port, "", List.of(LIMITED_HEAP, "-Dmax.disk.usage=90"));
         return new Instance(port, ProcessSandbox.processTree(process));

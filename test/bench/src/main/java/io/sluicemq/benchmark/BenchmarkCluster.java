@@ -1,5 +1,6 @@
 package io.sluicemq.benchmark;
 
+import io.sluicemq.testkit.FreePorts;
 import io.sluicemq.testkit.TcpProxy;
 import io.sluicemq.testkit.TestCertificates;
 import java.io.Closeable;
@@ -12,7 +13,6 @@ import java.time.Duration;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.Random;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.Predicate;
 import java.util.stream.Collectors;
@@ -37,13 +37,7 @@ final class BenchmarkCluster implements FailoverTarget {
     private final Map<Route, TcpProxy> proxies = new HashMap<>();
     private final Process[] processes = new Process[NODES];
 
-    /** Below the ephemeral range, so that no outgoing connection takes the port of a stopped node. */
-    private final int firstPort = new Random()
-            .ints(10_000, 30_000)
-            .filter(first -> IntStream.range(first, first + NODES * PORTS_PER_NODE)
-                    .noneMatch(ProcessSandbox::isListening))
-            .findFirst()
-            .orElseThrow();
+    private final int firstPort = FreePorts.range(NODES * PORTS_PER_NODE);
 
     /** The port at which the other nodes reach each node's consensus port. */
     private final int[] consensusPorts = new int[NODES];

@@ -1,6 +1,7 @@
 package io.sluicemq.benchmark;
 
 import io.sluicemq.cli.UsageErrorHandler;
+import io.sluicemq.testkit.FreePorts;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
@@ -154,8 +155,8 @@ public final class BridgeBenchmark implements Callable<Integer> {
     /** Each configuration is a function of the other broker's port. */
     private void withSluiceMq(String heap, IntFunction<String> configA, IntFunction<String> configB,
             PairMeasurement<BridgedSluiceMq> measurement) throws Exception {
-        int portA = ProcessSandbox.freePort();
-        int portB = ProcessSandbox.freePort();
+        int portA = FreePorts.next();
+        int portB = FreePorts.next();
         try (ProcessSandbox sandboxA = sandbox();
                 ProcessSandbox sandboxB = sandbox();
                 BridgedSluiceMq b = new BridgedSluiceMq(target, sandboxB, portB, heap, configB.apply(portA));
@@ -171,8 +172,8 @@ public final class BridgeBenchmark implements Callable<Integer> {
         try (ProcessSandbox sandbox = sandbox()) {
             MavenLibraries.ARTEMIS.install(sandbox, checkout);
         }
-        int portA = ProcessSandbox.freePort();
-        int portB = ProcessSandbox.freePort();
+        int portA = FreePorts.next();
+        int portB = FreePorts.next();
         try (ProcessSandbox sandboxA = sandbox();
                 ProcessSandbox sandboxB = sandbox();
                 BridgedArtemis b = new BridgedArtemis(sandboxB, "b", portB, portA);

@@ -1,5 +1,6 @@
 package io.sluicemq.benchmark;
 
+import io.sluicemq.testkit.FreePorts;
 import java.io.IOException;
 import java.util.List;
 import java.util.Map;
@@ -25,7 +26,7 @@ final class BridgedArtemis implements BridgedNode {
     BridgedArtemis(ProcessSandbox sandbox, String name, int port, int peerPort) throws Exception {
         this.sandbox = sandbox;
         this.port = port;
-        int jmxPort = ProcessSandbox.freePort();
+        int jmxPort = FreePorts.next();
         process = ArtemisTarget.launch(sandbox, port, ArtemisTarget.resource("artemis-links.xml"), List.of(
                 JMX + "host=127.0.0.1", JMX + "port=" + jmxPort, JMX + "authenticate=false", JMX + "ssl=false",
                 "-Djava.rmi.server.hostname=127.0.0.1", "-Dnode=" + name, "-Dpeer.port=" + peerPort));

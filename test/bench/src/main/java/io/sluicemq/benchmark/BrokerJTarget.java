@@ -1,6 +1,7 @@
 package io.sluicemq.benchmark;
 
 import io.sluicemq.bench.BenchmarkProtocol;
+import io.sluicemq.testkit.FreePorts;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -90,7 +91,7 @@ final class BrokerJTarget implements BenchmarkTarget {
     @Override
     public Instance start(ProcessSandbox sandbox, BenchmarkScenario scenario)
             throws BenchmarkTargetException, InterruptedException {
-        int port = ProcessSandbox.freePort();
+        int port = FreePorts.next();
         Path work = sandbox.directory().resolve("work");
         Path configuration = sandbox.directory().resolve("broker-j.json");
         try {

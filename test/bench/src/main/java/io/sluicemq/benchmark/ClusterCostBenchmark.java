@@ -1,6 +1,7 @@
 package io.sluicemq.benchmark;
 
 import io.sluicemq.cli.UsageErrorHandler;
+import io.sluicemq.testkit.FreePorts;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.Files;
@@ -104,7 +105,7 @@ public final class ClusterCostBenchmark implements Callable<Integer> {
     /** Returns the median time of a commit in milliseconds. */
     private double measureBareRatis() throws BenchmarkTargetException, InterruptedException {
         try (ProcessSandbox sandbox = sandbox()) {
-            List<String> ports = Stream.generate(ProcessSandbox::freePort).distinct().limit(BenchmarkCluster.NODES)
+            List<String> ports = Stream.generate(FreePorts::next).limit(BenchmarkCluster.NODES)
                     .map(String::valueOf).toList();
             List<Process> nodes = new ArrayList<>();
             for (int node = 0; node < ports.size(); node++) {

@@ -3,6 +3,7 @@ package io.sluicemq.benchmark;
 import io.sluicemq.bench.BenchmarkException;
 import io.sluicemq.bench.ProcessUsageReader;
 import io.sluicemq.cli.UsageErrorHandler;
+import io.sluicemq.testkit.FreePorts;
 import java.io.IOException;
 import java.io.PrintWriter;
 import java.nio.file.Files;
@@ -210,7 +211,7 @@ public final class DeepBacklogBenchmark implements Callable<Integer> {
             throws BenchmarkTargetException, BenchmarkException, InterruptedException {
         SluiceMqTarget peer = new SluiceMqTarget(Path.of(System.getProperty("sluicemq.checkout", "")).toAbsolutePath());
         peer.prepare(sandbox);
-        int port = ProcessSandbox.freePort();
+        int port = FreePorts.next();
         Path data = sandbox.directory().resolve("data");
         BacklogVerifier backlog = new BacklogVerifier(port, queues, size, window);
         print(String.format(Locale.ROOT, "%n%s, %s heap, %,d queues", peer.version(),

@@ -4,6 +4,7 @@ import com.rabbitmq.client.AMQP;
 import com.rabbitmq.client.Channel;
 import com.rabbitmq.client.Connection;
 import io.sluicemq.cli.UsageErrorHandler;
+import io.sluicemq.testkit.FreePorts;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
@@ -89,7 +90,7 @@ public final class HistoryBenchmark implements Callable<Integer> {
     }
 
     private static BridgedSluiceMq start(SluiceMqTarget target, ProcessSandbox sandbox, String yaml) throws Exception {
-        return new BridgedSluiceMq(target, sandbox, ProcessSandbox.freePort(), "-Xmx512m", yaml);
+        return new BridgedSluiceMq(target, sandbox, FreePorts.next(), "-Xmx512m", yaml);
     }
 
     private void measureHistory(SluiceMqTarget target, ProcessSandbox sandbox) throws Exception {

@@ -4,7 +4,6 @@ import java.io.Closeable;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.net.InetAddress;
-import java.net.ServerSocket;
 import java.net.Socket;
 import java.nio.file.FileVisitResult;
 import java.nio.file.Files;
@@ -63,15 +62,6 @@ final class ProcessSandbox implements AutoCloseable {
             return Files.writeString(directory.resolve(name), content);
         } catch (IOException e) {
             throw new BenchmarkTargetException("cannot write to " + directory + ": " + e.getMessage(), e);
-        }
-    }
-
-    /** A port on loopback that was free a moment ago. */
-    static int freePort() {
-        try (ServerSocket socket = new ServerSocket(0, 1, InetAddress.getLoopbackAddress())) {
-            return socket.getLocalPort();
-        } catch (IOException e) {
-            throw new UncheckedIOException(e);
         }
     }
 

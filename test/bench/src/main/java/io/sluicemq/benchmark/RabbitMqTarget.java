@@ -1,6 +1,7 @@
 package io.sluicemq.benchmark;
 
 import io.sluicemq.bench.BenchmarkProtocol;
+import io.sluicemq.testkit.FreePorts;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -105,15 +106,15 @@ final class RabbitMqTarget implements IsolationTarget {
     List<Node> startNodes(ProcessSandbox sandbox, boolean tls, String settings)
             throws BenchmarkTargetException, InterruptedException {
         // A port mapper that a node started itself would outlive the node.
-        int mapperPort = ProcessSandbox.freePort();
+        int mapperPort = FreePorts.next();
         sandbox.start("epmd", sandbox.directory(), Map.of(),
                 List.of(bin + "/epmd", "-port", Integer.toString(mapperPort), "-address", "127.0.0.1"));
         List<Node> started = new ArrayList<>();
         var members = new StringBuilder("cluster_formation.peer_discovery_backend = classic_config\n");
         // Each node joins those that are already running.
         for (int node = 1; node <= nodes; node++) {
-            int port = ProcessSandbox.freePort();
-            int clientPort = tls ? ProcessSandbox.freePort() : port;
+            int port = FreePorts.next();
+            int clientPort = tls ? FreePorts.next() : port;
             members.append("cluster_formation.classic_config.nodes.%d = %s%n".formatted(node, nodeName(port)));
             String config = settings + (nodes > 1 ? members.toString() : "") + (tls ? tls(sandbox, clientPort) : "");
             started.add(startNode(sandbox, name + "-" + node, environment(sandbox, port, mapperPort, config), port,
@@ -159,7 +160,7 @@ final class RabbitMqTarget implements IsolationTarget {
         environment.put("RABBITMQ_NODENAME", nodeName(port));
         environment.put("RABBITMQ_NODE_IP_ADDRESS", "127.0.0.1");
         environment.put("RABBITMQ_NODE_PORT", Integer.toString(port));
-        environment.put("RABBITMQ_DIST_PORT", Integer.toString(ProcessSandbox.freePort()));
+        environment.put("RABBITMQ_DIST_PORT", Integer.toString(FreePorts.next()));
         environment.put(
                 "RABBITMQ_SERVER_ADDITIONAL_ERL_ARGS", "-kernel inet_dist_use_interface {127,0,0,1}");
         environment.put("RABBITMQ_MNESIA_BASE", directory.resolve("mnesia").toString());

@@ -1,6 +1,7 @@
 package io.sluicemq.benchmark;
 
 import io.sluicemq.cli.UsageErrorHandler;
+import io.sluicemq.testkit.FreePorts;
 import jakarta.jms.Destination;
 import jakarta.jms.JMSConsumer;
 import jakarta.jms.JMSContext;
@@ -66,7 +67,7 @@ public final class SelectorBenchmark implements Callable<Integer> {
             Runtime.getRuntime().addShutdownHook(new Thread(sandbox::close));
             target.prepare(sandbox);
             try (BridgedSluiceMq broker =
-                    new BridgedSluiceMq(target, sandbox, ProcessSandbox.freePort(), "-Xmx512m", "");
+                    new BridgedSluiceMq(target, sandbox, FreePorts.next(), "-Xmx512m", "");
                     JMSContext jms = new JmsConnectionFactory("guest", "guest",
                             "amqp://127.0.0.1:" + broker.port() + "?jms.forceAsyncSend=true").createContext()) {
                 broker.declare(List.of("one", "many", "empty", "stale"));

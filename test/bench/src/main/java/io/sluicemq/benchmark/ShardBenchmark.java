@@ -4,6 +4,7 @@ import com.rabbitmq.client.Channel;
 import com.rabbitmq.client.ConfirmCallback;
 import com.rabbitmq.client.MessageProperties;
 import io.sluicemq.cli.UsageErrorHandler;
+import io.sluicemq.testkit.FreePorts;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
@@ -115,7 +116,7 @@ public final class ShardBenchmark implements Callable<Integer> {
 
     private void run() throws Exception {
         List<BridgedSluiceMq> shards = startShards();
-        List<BridgedSluiceMq> single = List.of(start(ProcessSandbox.freePort(), "").call());
+        List<BridgedSluiceMq> single = List.of(start(FreePorts.next(), "").call());
         brokers.addAll(single);
         single.getFirst().declare(List.of(QUEUE));
         List<BridgedSluiceMq> one = shards.subList(0, 1);
@@ -271,7 +272,7 @@ public final class ShardBenchmark implements Callable<Integer> {
 
     /** Starts the shards together, because none accepts a client before it has reached the others. */
     private List<BridgedSluiceMq> startShards() throws Exception {
-        int[] ports = IntStream.generate(ProcessSandbox::freePort).distinct().limit(SHARDS).toArray();
+        int[] ports = IntStream.generate(FreePorts::next).limit(SHARDS).toArray();
         List<String> members = IntStream.range(0, SHARDS)
                 .mapToObj(i -> "{name: s" + i + ", urls: ['amqp://127.0.0.1:" + ports[i] + "']}")
                 .toList();

@@ -1,5 +1,6 @@
 package io.sluicemq.benchmark;
 
+import io.sluicemq.testkit.FreePorts;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -87,8 +88,8 @@ final class SluiceMqTarget implements IsolationTarget {
     @Override
     public Instance start(ProcessSandbox sandbox, BenchmarkScenario scenario)
             throws BenchmarkTargetException, InterruptedException {
-        int port = ProcessSandbox.freePort();
-        int clientPort = scenario.isTls() ? ProcessSandbox.freePort() : port;
+        int port = FreePorts.next();
+        int clientPort = scenario.isTls() ? FreePorts.next() : port;
         String tls = ", tls: {port: " + clientPort + ", tls: {certificate: server.pem, key: server.key}}";
         Path config = sandbox.write("sluicemq.yaml", """
                 listeners: {amqp: {port: %d}%s}
@@ -104,7 +105,7 @@ final class SluiceMqTarget implements IsolationTarget {
     @Override
     public Instance startWithLimitedMemory(ProcessSandbox sandbox)
             throws BenchmarkTargetException, InterruptedException {
-        int port = ProcessSandbox.freePort();
+        int port = FreePorts.next();
         Process process = launch(sandbox, port, sandbox.directory().resolve("data"), LIMITED_HEAP, List.of());
         sandbox.awaitReady(name(), process, START_TIMEOUT, () -> BenchmarkTarget.acceptsClients(port));
         return new Instance(port, ProcessSandbox.processTree(process));

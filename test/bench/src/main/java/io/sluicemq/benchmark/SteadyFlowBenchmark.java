@@ -10,6 +10,7 @@ import io.sluicemq.bench.BenchmarkException;
 import io.sluicemq.bench.FirstFailureRecorder;
 import io.sluicemq.bench.ProcessUsageReader;
 import io.sluicemq.cli.UsageErrorHandler;
+import io.sluicemq.testkit.FreePorts;
 import java.io.IOException;
 import java.io.PrintWriter;
 import java.nio.charset.StandardCharsets;
@@ -145,7 +146,7 @@ public final class SteadyFlowBenchmark implements Callable<Integer> {
 
     private void run(ProcessSandbox sandbox, SluiceMqTarget peer)
             throws BenchmarkTargetException, BenchmarkException, InterruptedException, IOException {
-        int port = ProcessSandbox.freePort();
+        int port = FreePorts.next();
         Path data = sandbox.directory().resolve("data");
         Process process = peer.launch(sandbox, port, data, "-Xmx" + heap, serveOptions);
         sandbox.awaitReady(peer.name(), process, SluiceMqTarget.START_TIMEOUT,

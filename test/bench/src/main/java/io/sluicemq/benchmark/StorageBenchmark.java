@@ -6,6 +6,7 @@ import com.rabbitmq.client.ConnectionFactory;
 import com.rabbitmq.client.MessageProperties;
 import io.sluicemq.cli.UsageErrorHandler;
 import io.sluicemq.store.JournalFiles;
+import io.sluicemq.testkit.FreePorts;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -91,7 +92,7 @@ public final class StorageBenchmark implements Callable<Integer> {
     private void start(ProcessSandbox sandbox, Path data) throws BenchmarkTargetException, InterruptedException {
         SluiceMqTarget target = new SluiceMqTarget(release.toAbsolutePath());
         target.prepare(sandbox);
-        port = ProcessSandbox.freePort();
+        port = FreePorts.next();
         Path config = sandbox.write("sluicemq.yaml", """
                 virtual-hosts: ["/", other]
                 address-settings: [{match: recorded, history-max-size: 1000GiB}]

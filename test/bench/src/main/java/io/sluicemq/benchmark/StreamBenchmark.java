@@ -1,6 +1,7 @@
 package io.sluicemq.benchmark;
 
 import io.sluicemq.cli.UsageErrorHandler;
+import io.sluicemq.testkit.FreePorts;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Locale;
@@ -96,7 +97,7 @@ public final class StreamBenchmark implements Callable<Integer> {
             SluiceMqTarget target =
                     new SluiceMqTarget(Path.of(System.getProperty("sluicemq.checkout", "")).toAbsolutePath());
             target.prepare(sandbox);
-            StreamLoadClient client = new StreamLoadClient(ProcessSandbox.freePort(), size);
+            StreamLoadClient client = new StreamLoadClient(FreePorts.next(), size);
             Process first = start(sandbox, target, client.port());
             double written = client.write(messages);
             first.destroyForcibly().waitFor();

@@ -1,5 +1,6 @@
 package io.sluicemq.benchmark;
 
+import io.sluicemq.testkit.FreePorts;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.time.Duration;
@@ -35,7 +36,7 @@ final class TcpRelayTarget implements BenchmarkTarget {
     @Override
     public Instance start(ProcessSandbox sandbox, BenchmarkScenario scenario)
             throws BenchmarkTargetException, InterruptedException {
-        int port = ProcessSandbox.freePort();
+        int port = FreePorts.next();
         Process process = sandbox.start(
                 name(),
                 sandbox.directory(),

@@ -3,6 +3,7 @@ package io.sluicemq.peers;
 import static org.awaitility.Awaitility.await;
 
 import io.sluicemq.harness.RawMqttClient;
+import io.sluicemq.testkit.FreePorts;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -13,7 +14,7 @@ final class MosquittoPeer implements AutoCloseable {
 
     private static final Duration TIMEOUT = Duration.ofMinutes(1);
 
-    final int port = RabbitMqPeer.freePort();
+    final int port = FreePorts.next();
     private final Path config = Files.createTempFile("sluicemq-mosquitto", ".conf");
     private final Process process;
 

@@ -7,6 +7,7 @@ import io.sluicemq.broker.settings.compatibility.CompatibilityTable;
 import io.sluicemq.harness.EmbeddedBroker;
 import io.sluicemq.peers.ProgramComparison.Verdict;
 import io.sluicemq.peers.WireComparison.Result;
+import io.sluicemq.testkit.FreePorts;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -57,7 +58,7 @@ final class RabbitMqComparison {
     static List<String> compare(EmbeddedBroker broker, List<Long> seeds, int threads, Duration timeout,
             Listener listener) throws Exception {
         RabbitMqPeer peer = new RabbitMqPeer("classic", "amqp-0-9-1");
-        int httpPort = RabbitMqPeer.freePort();
+        int httpPort = FreePorts.next();
         peer.configure(PLUGINS, CONFIGURATION.formatted(httpPort));
         peer.setParameter("stream_tick_interval", 250); // how often the length of a stream is updated, in milliseconds
         try {

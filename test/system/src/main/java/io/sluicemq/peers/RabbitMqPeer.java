@@ -4,10 +4,9 @@ import static org.awaitility.Awaitility.await;
 
 import com.rabbitmq.client.Connection;
 import com.rabbitmq.client.ConnectionFactory;
+import io.sluicemq.testkit.FreePorts;
 import java.io.File;
 import java.io.IOException;
-import java.net.InetAddress;
-import java.net.ServerSocket;
 import java.net.URLEncoder;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
@@ -23,7 +22,7 @@ import java.util.stream.Stream;
 /** A RabbitMQ 4 node in a temporary directory, isolated from any system node. */
 final class RabbitMqPeer implements PeerBroker {
 
-    private final int port = freePort();
+    private final int port = FreePorts.next();
     private final Path directory = Files.createTempDirectory("sluicemq-rabbitmq");
     private final List<Process> processes = new ArrayList<>();
     private final ConnectionFactory factory = new ConnectionFactory();
@@ -59,11 +58,11 @@ final class RabbitMqPeer implements PeerBroker {
         Map<String, String> environment = builder.environment();
         environment.put("PATH", bin + File.pathSeparator + System.getenv("PATH"));
         environment.put("HOME", directory.toString());
-        environment.put("ERL_EPMD_PORT", Integer.toString(freePort()));
+        environment.put("ERL_EPMD_PORT", Integer.toString(FreePorts.next()));
         environment.put("RABBITMQ_NODENAME", "sluicemq-peer@localhost");
         environment.put("RABBITMQ_NODE_IP_ADDRESS", "127.0.0.1");
         environment.put("RABBITMQ_NODE_PORT", Integer.toString(port));
-        environment.put("RABBITMQ_DIST_PORT", Integer.toString(freePort()));
+        environment.put("RABBITMQ_DIST_PORT", Integer.toString(FreePorts.next()));
         // Schedulers that spin while they are idle take CPU time from the other processes of a test.
         environment.put("RABBITMQ_SERVER_ADDITIONAL_ERL_ARGS",
                 "-kernel inet_dist_use_interface {127,0,0,1} +sbwt none +sbwtdcpu none +sbwtdio none" + parameters);
@@ -106,12 +105,6 @@ final class RabbitMqPeer implements PeerBroker {
         }
         try (Connection connection = factory.newConnection()) {
             return String.valueOf(connection.getServerProperties().get("version"));
-        }
-    }
-
-    static int freePort() throws IOException {
-        try (ServerSocket socket = new ServerSocket(0, 1, InetAddress.getLoopbackAddress())) {
-            return socket.getLocalPort();
         }
     }
 

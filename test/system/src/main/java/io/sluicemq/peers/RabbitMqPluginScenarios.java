@@ -11,6 +11,7 @@ import com.rabbitmq.client.Delivery;
 import io.sluicemq.harness.BrokerUnderTest;
 import io.sluicemq.harness.EmbeddedBroker;
 import io.sluicemq.harness.RealClients;
+import io.sluicemq.testkit.FreePorts;
 import java.io.IOException;
 import java.net.URI;
 import java.net.http.HttpClient;
@@ -51,7 +52,7 @@ final class RabbitMqPluginScenarios {
 
     private final RabbitMqPeer peer;
     private final String queueType;
-    private final int httpPort = RabbitMqPeer.freePort();
+    private final int httpPort = FreePorts.next();
 
     /** Enables the plugins of a peer that has not started yet. */
     RabbitMqPluginScenarios(RabbitMqPeer peer, String queueType) throws IOException {

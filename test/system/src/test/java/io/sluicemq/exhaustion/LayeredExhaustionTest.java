@@ -5,10 +5,9 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.sluicemq.base.resource.Resource;
 import io.sluicemq.harness.BrokerProcess;
+import io.sluicemq.testkit.FreePorts;
 import io.sluicemq.testkit.TestCertificates;
 import java.io.IOException;
-import java.net.InetAddress;
-import java.net.ServerSocket;
 import java.net.Socket;
 import java.nio.ByteBuffer;
 import java.nio.file.Path;
@@ -31,18 +30,11 @@ class LayeredExhaustionTest {
         return BrokerProcess.probed(128).jvmOptions("-XX:MaxDirectMemorySize=32m").temporaryData();
     }
 
-    private static ServerSocket reservePort() throws IOException {
-        return new ServerSocket(0, 1, InetAddress.getLoopbackAddress());
-    }
-
     @Test
     void shouldIsolateClientsThatUseTls(@TempDir Path files) throws Exception {
         TestCertificates certificates = TestCertificates.in(files);
         SSLContext tls = certificates.client(null);
-        int port;
-        try (ServerSocket free = reservePort()) {
-            port = free.getLocalPort();
-        }
+        int port = FreePorts.next();
         try (ExhaustedBroker broker = ExhaustedBroker.start(builder(), """
                 io-threads: 1
                 limits: {handshake-timeout: 10m}
@@ -56,12 +48,8 @@ class LayeredExhaustionTest {
 
     @Test
     void shouldIsolateStalledSubscribersOnTheShardThatRelaysThem() throws Exception {
-        int homePort;
-        int entryPort;
-        try (ServerSocket first = reservePort(); ServerSocket second = reservePort()) {
-            homePort = first.getLocalPort();
-            entryPort = second.getLocalPort();
-        }
+        int homePort = FreePorts.next();
+        int entryPort = FreePorts.next();
         String config = """
                 listeners: {amqp: {port: %%d}}
                 shards:

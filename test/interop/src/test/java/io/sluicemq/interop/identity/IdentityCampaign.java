@@ -19,6 +19,7 @@ import com.rabbitmq.client.impl.DefaultCredentialsRefreshService;
 import com.rabbitmq.client.impl.OAuth2ClientCredentialsGrantCredentialsProvider;
 import com.unboundid.ldap.sdk.LDAPConnection;
 import io.sluicemq.interop.contract.LoginCheck;
+import io.sluicemq.testkit.FreePorts;
 import io.sluicemq.testkit.LogCapture;
 import java.net.URI;
 import java.net.http.HttpClient;
@@ -68,8 +69,8 @@ public final class IdentityCampaign implements Callable<Integer> {
             issuer = issuer == null ? servers.startKeycloak() : issuer;
             String startTls = "urls: ['ldap://localhost:" + servers.ldapPort + "'], group-filter: '(member={dn})'";
             broker = new IdentityBroker(work, configuration(servers, startTls));
-            int messaging = IdentityServers.freePort();
-            int http = IdentityServers.freePort();
+            int messaging = FreePorts.next();
+            int http = FreePorts.next();
             servers.startHaproxy(messaging, broker.port("proxied"), http,
                     URI.create(broker.server.httpUri().orElseThrow()).getPort());
 

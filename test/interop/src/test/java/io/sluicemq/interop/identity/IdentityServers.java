@@ -2,11 +2,11 @@ package io.sluicemq.interop.identity;
 
 import com.unboundid.ldap.sdk.LDAPConnection;
 import com.unboundid.ldap.sdk.LDAPException;
+import io.sluicemq.testkit.FreePorts;
 import io.sluicemq.testkit.TestCertificates;
 import java.io.IOException;
 import java.io.InputStream;
 import java.net.InetAddress;
-import java.net.ServerSocket;
 import java.net.Socket;
 import java.net.URI;
 import java.nio.file.Files;
@@ -23,8 +23,8 @@ final class IdentityServers implements AutoCloseable {
 
     static final String MANAGER = "cn=manager,dc=test";
 
-    final int ldapPort = freePort();
-    final int ldapsPort = freePort();
+    final int ldapPort = FreePorts.next();
+    final int ldapsPort = FreePorts.next();
     /** The directory's self-signed certificate. */
     final Path certificate;
     Process slapd;
@@ -47,12 +47,6 @@ final class IdentityServers implements AutoCloseable {
             throw new IOException("openssl failed; see " + work.resolve("openssl.log"));
         }
         Runtime.getRuntime().addShutdownHook(new Thread(this::close));
-    }
-
-    static int freePort() throws IOException {
-        try (ServerSocket socket = new ServerSocket(0, 1, InetAddress.getLoopbackAddress())) {
-            return socket.getLocalPort();
-        }
     }
 
     /** Prefers an extracted Debian package to an installed one. */
@@ -85,7 +79,7 @@ final class IdentityServers implements AutoCloseable {
         try (InputStream realm = IdentityServers.class.getResourceAsStream("realm.json")) {
             Files.copy(realm, imports.resolve("realm.json"), StandardCopyOption.REPLACE_EXISTING);
         }
-        int port = freePort();
+        int port = FreePorts.next();
         String issuer = "http://localhost:" + port + "/realms/test";
         start("keycloak", () -> {
             try (InputStream in = URI.create(issuer + "/.well-known/openid-configuration").toURL().openStream()) {
