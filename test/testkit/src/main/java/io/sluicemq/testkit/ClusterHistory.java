@@ -7,6 +7,9 @@ import java.util.Map;
 
 /** Records what clients were told, and checks it against later deliveries and the final contents of the queues. */
 public final class ClusterHistory {
+    /** The violation that shows that the broker has lost an acknowledgement after confirming it. */
+    public static final String LOST_ACKNOWLEDGEMENT = "delivered after its acknowledgement completed";
+
     /** A publish or a transaction, whose copies must take effect together. */
     public static final class Operation {
         final List<Copy> copies = new ArrayList<>();
@@ -66,7 +69,7 @@ public final class ClusterHistory {
     public Copy onDelivered(int epoch, String queue, long id, boolean redelivered) {
         Copy copy = copies.get(queue + "/" + id);
         check(copy != null && !copy.operation.rolledBack, "delivered but never published", id);
-        check(epoch < copy.removedIn, "delivered after its acknowledgement completed", copy.name);
+        check(epoch < copy.removedIn, LOST_ACKNOWLEDGEMENT, copy.name);
         check(redelivered || epoch < copy.firstDeliveredIn || id < firstIdAfterSingleCrash,
                 "repeated without the redelivered flag", copy.name);
         copy.firstDeliveredIn = Math.min(copy.firstDeliveredIn, epoch);

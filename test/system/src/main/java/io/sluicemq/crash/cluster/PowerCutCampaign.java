@@ -4,6 +4,7 @@ import io.sluicemq.crash.cluster.FaultDevice.FileSystem;
 import io.sluicemq.crash.cluster.PowerCutRun.Fault;
 import io.sluicemq.harness.BrokerJvm;
 import io.sluicemq.testkit.ChildJvm;
+import io.sluicemq.testkit.ClusterHistory;
 import io.sluicemq.testkit.FileTrees;
 import java.io.IOException;
 import java.io.PrintStream;
@@ -121,7 +122,8 @@ public final class PowerCutCampaign implements Callable<Integer> {
                 try {
                     run.round(Fault.CUT, false);
                 } catch (AssertionError violation) {
-                    if (!run.hasLostData()) {
+                    // A ledger needs several attempts to prove a loss, so a consumer may report one first.
+                    if (!run.hasLostData() && !violation.toString().contains(ClusterHistory.LOST_ACKNOWLEDGEMENT)) {
                         throw violation;
                     }
                     out.println("  as expected, cut " + cut + " lost data: " + violation.getMessage());
