@@ -276,9 +276,11 @@ class SharedExchangeCycleTest {
         assertThat(acceptAll("second")).isEqualTo(confirms.size());
     }
 
-    @Test
-    void shouldRememberTheEmptyTargetsWhileOtherBindingsChange() {
-        declareSlowSibling(Map.of(), new BindingSpec("x", "slow", false, "second", Map.of()));
+    @ParameterizedTest
+    @CsvSource({"''", "m"})
+    void shouldRememberTheEmptyTargetsWhileOtherBindingsChange(String selector) {
+        declareSlowSibling(Map.of(),
+                new BindingSpec("x", "slow", false, "second", Map.of(BindingFilter.SELECTOR, selector)));
         client.publishes(TestBroker.persistent("", "second", "s"));
         rejectBeforeMessagesThatFillTheExchange("m");
 

@@ -12,6 +12,7 @@ import io.sluicemq.broker.resource.container.DeadLetterWait;
 import io.sluicemq.broker.resource.container.DeadLetterWait.Cause;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Set;
 import java.util.stream.Stream;
@@ -40,8 +41,12 @@ final class AddressWaits implements DeadLetterWait.Waiter, CapacityOverdraft {
     private record DueRoute(Queue delayQueue, @Nullable RoutingResult route) {
 
         boolean differsFrom(@Nullable RoutingResult current) {
-            return route == null || current == null || !Set.of(route.targets()).equals(Set.of(current.targets()))
-                    || !route.filters().equals(current.filters());
+            if (route == null || current == null) {
+                return (route == null) != (current == null);
+            }
+            // The maps of a route compare their values by identity.
+            return !Set.of(route.targets()).equals(Set.of(current.targets()))
+                    || !new HashMap<>(route.filters()).equals(new HashMap<>(current.filters()));
         }
     }
 
