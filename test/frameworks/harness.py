@@ -25,12 +25,15 @@ def expect(condition, problem):
 
 
 def free_ports(count):
-    """The ports are below the ephemeral range, so that no client takes one while the broker restarts."""
+    """The ports are below the ephemeral range, so that no client takes one while the broker restarts.
+
+    The examples, the Java tests and test/operations, which can run at the same time, have other ranges.
+    """
     def is_free(port):
         with socket.socket() as probe:
             return probe.connect_ex(("127.0.0.1", port)) != 0
 
-    ports = filter(is_free, random.sample(range(20000, 30000), 100))
+    ports = filter(is_free, random.sample(range(15000, 15600), 100))
     return [next(ports) for _ in range(count)]
 
 

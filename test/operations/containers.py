@@ -1,7 +1,9 @@
 """Builds the image with Buildah, and runs pods from their specifications in place of a kubelet."""
 
 import base64
+import contextlib
 import ctypes
+import fcntl
 import functools
 import itertools
 import json
@@ -42,6 +44,16 @@ def create_container(name, image):
     return config
 
 
+@contextlib.contextmanager
+def shared_files_lock():
+    """Two campaigns can run at once, and both create the release and the Debian tree if these are missing."""
+    CACHE.mkdir(parents=True, exist_ok=True)
+    with open(CACHE / "sluicemq-containers.lock", "w") as lock:
+        fcntl.flock(lock, fcntl.LOCK_EX)
+        yield
+
+
+@shared_files_lock()
 def unpack_release():
     archives = lambda: list((ROOT / "target/artifacts").glob("*-linux-*.tar.gz"))
     sources = run("git", "ls-files", "-z", ":!docs", ":!test", ":!*.md", cwd=ROOT).strip("\0").split("\0")
@@ -52,6 +64,7 @@ def unpack_release():
     return home
 
 
+@shared_files_lock()
 def build_base(workspace, home):
     """Builds the replacement of the base image: Debian with the runtime of an installation."""
     debian = CACHE / "sluicemq-debian"

@@ -20,7 +20,8 @@ CACHE = pathlib.Path(os.environ.get("XDG_CACHE_HOME", pathlib.Path.home() / ".ca
 SMALL_JVM = "-Xmx256m -XX:TieredStopAtLevel=1 -XX:+UseSerialGC"
 
 # Below the ephemeral range, so that no outgoing connection takes a port before its server starts.
-_ports = itertools.count(random.randrange(10_000, 30_000))
+# The examples, the Java tests and test/frameworks, which can run at the same time, have other ranges.
+_ports = itertools.count(random.randrange(9_200, 9_900))
 
 
 def free_port():
