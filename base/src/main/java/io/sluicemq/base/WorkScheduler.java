@@ -7,7 +7,7 @@ import java.util.PriorityQueue;
  * Shares an event loop among clients that cause expensive computation. After each slice of such work, the loop serves
  * its sockets and other tasks. Waiting work runs in fair-queuing order: cheap work overtakes, and none starves.
  *
- * <p>Invariant: while work waits, the slice is exhausted or {@link #runSlice} is running.
+ * <p>Invariant: while work waits, {@link #runSlice} is scheduled or running.
  */
 @LoopOwned
 public final class WorkScheduler {
@@ -40,7 +40,8 @@ public final class WorkScheduler {
             return false;
         }
         used += cost;
-        virtualTime += cost / (waiting.size() + 1);
+        // Rounded down, the time would stop while many cheap turns wait, and they would overtake others for ever.
+        virtualTime += Math.ceilDiv(cost, waiting.size() + 1);
         return true;
     }
 

@@ -5,6 +5,7 @@ import static io.sluicemq.broker.settings.AddressConfigKeys.MAX_SIZE_MESSAGES;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.sluicemq.api.Callback;
 import io.sluicemq.api.consumer.Delivery;
 import io.sluicemq.api.consumer.Delivery.Outcome;
 import io.sluicemq.api.message.Message;
@@ -25,6 +26,7 @@ import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.function.Consumer;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -294,6 +296,42 @@ class SharedExchangeCycleTest {
         broker.advanceMillis(DELAY_MILLIS);
 
         assertThat(client.depth("second")).isEqualTo(2);
+    }
+
+    @Test
+    void shouldFollowAChangeOfTheRoutesInALaterSlice() {
+        BindingSpec binding = new BindingSpec("x", "slow", false, "second", Map.of());
+        declareSlowSibling(Map.of(), binding);
+        client.publishes(TestBroker.persistent("", "second", "s")); // keeps the dead letter waiting
+        rejectBeforeMessagesThatFillTheExchange("m");
+        assertThat(waitsForSlow()).isTrue();
+
+        assertThatTheWaitChangesLater(reply -> client.client.topology().unbind(binding, reply));
+        assertThatTheWaitChangesLater(reply -> client.client.topology().bind(binding, reply));
+    }
+
+    private void assertThatTheWaitChangesLater(Consumer<Callback<Void>> change) {
+        boolean before = waitsForSlow();
+        int loop = broker.queue("work").loop().index();
+        // This exhausts 1,024 slices, which pass only while other work waits.
+        broker.loops.get(loop).run(() -> broker.engine.context(loop).tasks().matching().defer(1L << 30, () -> {}));
+        broker.settle();
+
+        RecordingCallback<Void> changed = client.asksLater(change);
+        for (int i = 0; i < 100; i++) {
+            broker.loops.get(i % broker.loops.size()).runIteration();
+            broker.workers.runAll();
+        }
+        changed.result();
+        assertThat(waitsForSlow()).as("during the exhausted slices").isEqualTo(before);
+
+        broker.settle();
+        assertThat(waitsForSlow()).as("afterwards").isEqualTo(!before);
+    }
+
+    private boolean waitsForSlow() {
+        return broker.queue("work").alarm().waits().stream()
+                .anyMatch(each -> each.target().equals(broker.queue("slow")));
     }
 
     @Test

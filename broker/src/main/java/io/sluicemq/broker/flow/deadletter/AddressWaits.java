@@ -26,7 +26,7 @@ import org.jspecify.annotations.Nullable;
  * address therefore also gives way once the targets are empty, so that the dead letter depends on no other queue.
  */
 @LoopOwned
-final class AddressWaits implements DeadLetterWait.Waiter, CapacityOverdraft {
+final class AddressWaits implements DeadLetterWait.Waiter, CapacityOverdraft, RouteRetries.Retry {
 
     /** The dead letter that waits. */
     interface Request {
@@ -80,7 +80,8 @@ final class AddressWaits implements DeadLetterWait.Waiter, CapacityOverdraft {
      * A delay queue routes a message when it is due, so the queues after it may have changed. Other changes must not
      * restart the wait, or clients that often change their bindings would starve it.
      */
-    void onRoutesChanged() {
+    @Override
+    public void routeAgain() {
         if (awaited instanceof CapacityAccount full && dueRoutes.stream()
                 .anyMatch(each -> each.differsFrom(router.routeAsDue(source, each.delayQueue, deadLetter)))) {
             begin(full, directTargets);

@@ -176,7 +176,6 @@ public final class DeadLetterPublisher {
     /** Retries the held dead letters after a change of routes or address settings. */
     public void retryHeld() {
         router.retryAll();
-        growth.onRoutesChanged();
     }
 
     public AdmissionController admission() {

@@ -31,7 +31,7 @@ import io.sluicemq.broker.settings.DeferralQueue;
 import io.sluicemq.broker.settings.QueueSettings;
 import io.sluicemq.broker.settings.options.QueueOptions;
 import java.util.ArrayList;
-import java.util.HashSet;
+import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.LinkedHashSet;
 import java.util.List;
@@ -59,7 +59,7 @@ final class DeadLetterRouter {
     private static final int MAX_ANNOTATED_HEADER_BYTES = 64 << 10;
 
     /** The work of one dead letter without its bytes and its routing, so that a slice covers about 400. */
-    private static final long BASE_COST = 5 * WorkScheduler.ENQUEUE_COST;
+    static final long BASE_COST = 5 * WorkScheduler.ENQUEUE_COST;
 
     private static final long FULL_SLICE_BUDGET_BYTES = 64L << 20;
     private static final long MAX_COST_PER_BYTE = 16;
@@ -76,10 +76,11 @@ final class DeadLetterRouter {
     private final GrowthAdmission growth;
     private final DueMessages dueMessages;
     private final DeadLetterPublisher publisher;
+    private final RouteRetries retries;
     private final MessageRouter<QueueProxy> router = new MessageRouter<>();
     private final TargetQueueSet<QueueProxy> routes = router.targets();
-    /** Queues whose dead letters have used up a slice, and which wait for their next turn. */
-    private final Set<Queue> yielding = new HashSet<>(0);
+    /** Queues whose dead letters have used up a slice, each with the work that it has done since then. */
+    private final Map<Queue, Long> yielding = new HashMap<>(0);
 
     private final Map<Queue, HeldDeadLetters> held = new LinkedHashMap<>(0);
     private final Set<AddressWaits> routeDependentWaits = new LinkedHashSet<>(0);
@@ -98,6 +99,7 @@ final class DeadLetterRouter {
         this.metrics = metrics;
         this.routeWatchers = routeWatchers;
         this.publisher = publisher;
+        this.retries = new RouteRetries(tasks.matching());
     }
 
     /** Returns false if the queue must keep the message until it is resumed. */
@@ -128,7 +130,8 @@ final class DeadLetterRouter {
 
     void retryAll() {
         held.values().forEach(HeldDeadLetters::scheduleRetry);
-        List.copyOf(routeDependentWaits).forEach(AddressWaits::onRoutesChanged);
+        routeDependentWaits.forEach(retries::schedule);
+        growth.onRoutesChanged(retries);
     }
 
     /** Routes a dead letter, and then submits, drops or holds it. */
@@ -397,13 +400,23 @@ final class DeadLetterRouter {
     }
 
     private void chargeWork(Queue source, long work) {
-        if (work > 0 && !tasks.matching().tryCharge(work) && yielding.add(source)) {
-            // The barrier keeps dead letters from piling up on their way to a slower loop.
-            tasks.matching().defer(work, () -> tasks.afterAllLoops(() -> {
-                yielding.remove(source);
-                resume(source);
-            }));
+        if (work == 0 || tasks.matching().tryCharge(work)) {
+            return;
         }
+        if (yielding.putIfAbsent(source, 0L) == null) {
+            tasks.matching().defer(work, () -> resumeAfterRepayment(source));
+        } else {
+            yielding.merge(source, work, Long::sum);
+        }
+    }
+
+    /** A queue completes its dead letter before it yields. Unless it repaid that work, all queues would resume at once. */
+    private void resumeAfterRepayment(Queue source) {
+        // The barrier keeps dead letters from piling up on their way to a slower loop.
+        tasks.matching().defer(requireNonNull(yielding.get(source)), () -> tasks.afterAllLoops(() -> {
+            yielding.remove(source);
+            resume(source);
+        }));
     }
 
     void resume(Queue source) {
@@ -458,13 +471,13 @@ final class DeadLetterRouter {
     private HeldDeadLetters heldOf(Queue queue, RoutingTable<QueueProxy> table) {
         return held.computeIfAbsent(queue, key -> {
             routeWatchers.accept(1);
-            return new HeldDeadLetters(queue, host, table, tasks, memory, this);
+            return new HeldDeadLetters(queue, host, table, tasks, memory, this, retries);
         });
     }
 
     /** Whether the queue has used up its turn, or its targets must not grow. */
     boolean isPaused(Queue queue) {
-        return yielding.contains(queue) || growth.isWaiting(queue);
+        return yielding.containsKey(queue) || growth.isWaiting(queue);
     }
 
     void logHeld(Queue queue, String cause) {

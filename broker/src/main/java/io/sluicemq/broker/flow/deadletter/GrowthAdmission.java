@@ -137,8 +137,8 @@ final class GrowthAdmission {
     }
 
     /** Routes the waiting dead letters again. */
-    void onRoutesChanged() {
-        List.copyOf(waiting.values()).forEach(admission::cancel);
+    void onRoutesChanged(RouteRetries retries) {
+        waiting.values().forEach(retries::schedule);
     }
 
     /** Equal for one source and target, so that the target keeps one waiter however often the source retries. */
@@ -154,7 +154,7 @@ final class GrowthAdmission {
     }
 
     /** Reserves no capacity: the dead letter is routed again afterwards, and then does so itself. */
-    private final class GrowthRequest extends AdmissionRequest implements DeadLetterWait.Waiter {
+    private final class GrowthRequest extends AdmissionRequest implements DeadLetterWait.Waiter, RouteRetries.Retry {
 
         private final Queue source;
         private final List<QueueProxy> route;
@@ -229,6 +229,15 @@ final class GrowthAdmission {
             routeWatchers.accept(-1);
             if (waiting.remove(source, this)) {
                 source.loop().execute(() -> resume.accept(source));
+            }
+        }
+
+        @Override
+        public void routeAgain() {
+            // The removal comes first, so that the queue resumes in this turn and not in a task of its own.
+            if (waiting.remove(source, this)) {
+                admission.cancel(this);
+                resume.accept(source);
             }
         }
 

@@ -19,7 +19,7 @@ import org.jspecify.annotations.Nullable;
  * capacity. They are stored messages that still count against their queue, and no part of a line (decision 0505).
  */
 @LoopOwned
-final class HeldDeadLetters {
+final class HeldDeadLetters implements RouteRetries.Retry {
 
     /** Bounds the work after each topology change. Further dead letters stay in the queue's backlog. */
     static final int MAX_MESSAGES = 256;
@@ -29,6 +29,7 @@ final class HeldDeadLetters {
     private final LoopTasks tasks;
     private final LoopMemoryTracker memory;
     private final DeadLetterRouter router;
+    private final RouteRetries retries;
     private final LengthPromises promises;
     private final ArrayDeque<SourceMessage> undeliverable = new ArrayDeque<>();
     private final ArrayDeque<SourceMessage> waiting = new ArrayDeque<>();
@@ -45,13 +46,14 @@ final class HeldDeadLetters {
 
     HeldDeadLetters(
             Queue queue, RoutingView host, RoutingTable<QueueProxy> table, LoopTasks tasks, LoopMemoryTracker memory,
-            DeadLetterRouter router) {
+            DeadLetterRouter router, RouteRetries retries) {
         this.queue = queue;
         this.host = host;
         this.table = table;
         this.tasks = tasks;
         this.memory = memory;
         this.router = router;
+        this.retries = retries;
         this.promises = new LengthPromises(queue, this::drain);
     }
 
@@ -100,7 +102,12 @@ final class HeldDeadLetters {
 
     void scheduleRetry() {
         table = null;
-        tasks.loop().execute(this::drain);
+        retries.schedule(this);
+    }
+
+    @Override
+    public void routeAgain() {
+        drain();
     }
 
     /** Publishes as many messages as possible. */

@@ -1,0 +1,100 @@
+package io.sluicemq.broker.engine;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.sluicemq.api.consumer.Delivery;
+import io.sluicemq.api.message.Message;
+import io.sluicemq.api.message.MessageFilter;
+import io.sluicemq.api.message.MessageProperties;
+import io.sluicemq.api.topology.TopologyOperations.BindingSpec;
+import io.sluicemq.base.WorkScheduler;
+import io.sluicemq.broker.engine.TestBroker.TestClient;
+import io.sluicemq.broker.routing.BindingFilter;
+import io.sluicemq.broker.routing.matching.SlicedEvaluation;
+import java.util.Map;
+import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.concurrent.atomic.AtomicInteger;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
+
+/** The routing work in one iteration of a loop must not grow with the number of queues that hold dead letters. */
+class DeadLetterSlicingTest {
+
+    private static final int QUEUES = 60;
+
+    private record CostlyFilter(String text, AtomicInteger evaluations) implements MessageFilter {
+        @Override
+        public boolean matches(Message message) {
+            evaluations.incrementAndGet();
+            return true;
+        }
+
+        @Override
+        public long cost(MessageProperties properties) {
+            return SlicedEvaluation.MAX_IMMEDIATE_COST / 2;
+        }
+    }
+
+    @ParameterizedTest
+    @ValueSource(ints = {1, 5})
+    void shouldRouteFewHeldDeadLettersInEachIterationAfterABind(int messagesPerQueue) {
+        AtomicInteger evaluations = new AtomicInteger();
+        JournaledTestBroker broker = JournaledTestBroker
+                .open(new JournaledTestBroker.Setup(2).withFilters(text -> new CostlyFilter(text, evaluations)));
+        TestClient client = broker.connect(0);
+        client.declaresDurable("target", Map.of());
+        for (int i = 0; i < QUEUES; i++) {
+            holdDeadLetters(client, "source" + i, messagesPerQueue);
+        }
+        BindingSpec binding = new BindingSpec("amq.fanout", "target", false, "", Map.of(BindingFilter.SELECTOR, "any"));
+        int messages = QUEUES * messagesPerQueue;
+
+        client.<Void>asksLater(reply -> client.client.topology().bind(binding, reply));
+
+        for (int i = 0; i < 10 * messages; i++) {
+            int before = evaluations.get();
+            broker.loops.get(i % 2).runIteration();
+            broker.workers.runAll();
+            assertThat(evaluations.get() - before).as("evaluations in iteration %d", i).isLessThanOrEqualTo(6);
+        }
+        assertThat(evaluations).hasValue(messages);
+        broker.settle();
+        assertThat(client.depth("target")).isEqualTo(messages);
+    }
+
+    @Test
+    void shouldNotStarveACostlyTurnAmongThousandsOfCheapOnes() {
+        JournaledTestBroker broker = JournaledTestBroker.open(new JournaledTestBroker.Setup(1));
+        WorkScheduler scheduler = broker.engine.context(0).tasks().matching();
+        AtomicBoolean served = new AtomicBoolean();
+        broker.loops.get(0).run(() -> {
+            scheduler.defer(MessageFilter.INLINE_COST, () -> served.set(true));
+            for (int i = 0; i < 3000; i++) {
+                takeCheapTurns(scheduler, served);
+            }
+        });
+
+        for (int i = 0; i < 100; i++) {
+            broker.loops.get(0).runIteration();
+        }
+
+        assertThat(served).isTrue();
+    }
+
+    private static void takeCheapTurns(WorkScheduler scheduler, AtomicBoolean stop) {
+        if (!stop.get()) {
+            scheduler.defer(2000, () -> takeCheapTurns(scheduler, stop));
+        }
+    }
+
+    private static void holdDeadLetters(TestClient client, String queue, int count) {
+        client.declaresDurable(queue,
+                Map.of("x-dead-letter-exchange", "amq.fanout", "x-dead-letter-strategy", "at-least-once"));
+        for (int i = 0; i < count; i++) {
+            client.publishes(TestBroker.persistent("", queue, "m"));
+            Delivery delivery = client.gets(queue);
+            client.does(() -> delivery.settle(Delivery.Outcome.REJECTED));
+        }
+    }
+}
