@@ -2,21 +2,14 @@ package io.sluicemq.adminapi;
 
 import com.fasterxml.jackson.annotation.JsonSetter;
 import com.fasterxml.jackson.annotation.Nulls;
-import java.util.Iterator;
 import java.util.List;
-import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
-import tools.jackson.core.JsonGenerator;
 import tools.jackson.databind.DeserializationFeature;
-import tools.jackson.databind.JacksonSerializable;
 import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.ObjectWriter;
 import tools.jackson.databind.PropertyNamingStrategies;
-import tools.jackson.databind.SerializationContext;
 import tools.jackson.databind.json.JsonMapper;
-import tools.jackson.databind.jsontype.TypeSerializer;
 import tools.jackson.databind.node.ObjectNode;
-import tools.jackson.databind.ser.PropertyWriter;
 
 /**
  * Binds the records of the admin API to JSON. A component's field is its name in snake case, with {@code vhost} for
@@ -31,35 +24,6 @@ public final class RecordJson {
         @Override
         public String translate(String name) {
             return super.translate(name.replace("virtualHost", "vhost").replace("Millis", "Ms"));
-        }
-    }
-
-    private record SelectedFields(Record value, Predicate<String> included) implements JacksonSerializable {
-
-        @Override
-        public void serialize(JsonGenerator out, SerializationContext context) {
-            out.writeStartObject(value);
-            Iterator<PropertyWriter> fields = context.findValueSerializer(value.getClass()).properties();
-            while (fields.hasNext()) {
-                PropertyWriter field = fields.next();
-                if (included.test(field.getName())) {
-                    write(field, out, context);
-                }
-            }
-            out.writeEndObject();
-        }
-
-        private void write(PropertyWriter field, JsonGenerator out, SerializationContext context) {
-            try {
-                field.serializeAsProperty(value, out, context);
-            } catch (Exception e) {
-                throw new IllegalStateException("cannot write the field " + field.getName(), e);
-            }
-        }
-
-        @Override
-        public void serializeWithType(JsonGenerator out, SerializationContext context, TypeSerializer types) {
-            serialize(out, context);
         }
     }
 
@@ -90,11 +54,6 @@ public final class RecordJson {
     /** Like {@link #bytes}, as a tree. */
     public static JsonNode tree(Object value) {
         return value instanceof JsonNode json ? json : MAPPER.valueToTree(value);
-    }
-
-    /** Returns the tree of a record with only the given top-level fields. It does not read the other components. */
-    public static ObjectNode fields(Record value, Predicate<String> included) {
-        return MAPPER.valueToTree(new SelectedFields(value, included));
     }
 
     public static ObjectNode write(Record value) {

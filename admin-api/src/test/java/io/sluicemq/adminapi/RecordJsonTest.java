@@ -18,10 +18,10 @@ import io.sluicemq.api.admin.ResourceHolderView;
 import io.sluicemq.api.admin.XaBranchView;
 import io.sluicemq.api.session.XaId;
 import java.util.List;
-import java.util.Set;
 import org.junit.jupiter.api.Test;
 import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.json.JsonMapper;
+import tools.jackson.databind.node.ObjectNode;
 
 /** Pins the JSON that is bound to records, because renaming a component would otherwise rename a public field. */
 class RecordJsonTest {
@@ -90,11 +90,14 @@ class RecordJsonTest {
     void shouldWriteOnlyTheIncludedTopLevelFields() {
         WhyReport report = report(0.3);
         // The nested objects of "addresses" have a field "waiting" too.
-        Set<String> included = Set.of("omitted", "waits", "resource_alarm", "waiting");
+        List<String> included = List.of("omitted", "waits", "resource_alarm", "waiting");
+        ObjectNode whole = RecordJson.write(report);
 
-        assertThat(RecordJson.fields(report, included::contains)).isEqualTo(RecordJson.write(report).retain(included));
-        assertThat(RecordJson.fields(report, _ -> true)).isEqualTo(RecordJson.write(report));
-        assertThat(RecordJson.fields(report, _ -> false)).hasToString("{}");
+        assertThat(RecordJson.tree(new FieldProjection(included).of(report)))
+                .isEqualTo(whole.deepCopy().retain(included));
+        assertThat(RecordJson.tree(new FieldProjection(List.copyOf(whole.propertyNames())).of(report)))
+                .isEqualTo(whole);
+        assertThat(RecordJson.tree(new FieldProjection(List.of()).of(report))).hasToString("{}");
     }
 
     @Test

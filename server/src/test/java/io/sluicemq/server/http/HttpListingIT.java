@@ -136,6 +136,12 @@ class HttpListingIT {
     }
 
     @Test
+    void shouldReturnTopLevelColumnsOnceInTheRequestedOrder() {
+        assertThat(http.get("/api/queues?columns=vhost,nothing,name,vhost&name=many.00").http().body())
+                .isEqualTo("[{\"vhost\":\"/\",\"name\":\"many.00\"}]");
+    }
+
+    @Test
     void shouldReturnEachColumnAsInWholeRow() {
         JsonNode whole = http.get("/api/queues?name=many.00").json().get(0);
 

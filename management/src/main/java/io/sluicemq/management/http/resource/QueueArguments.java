@@ -30,6 +30,8 @@ final class QueueArguments {
 
     static ObjectNode json(ApiRequest call, QueueDescriptor queue) {
         Map<String, ?> all = queue.spec().arguments();
-        return ApiJson.map(all).retain(all.keySet().stream().filter(name -> isShown(call, queue, name)).toList());
+        return all.isEmpty()
+                ? ApiJson.object()
+                : ApiJson.map(all).retain(all.keySet().stream().filter(name -> isShown(call, queue, name)).toList());
     }
 }

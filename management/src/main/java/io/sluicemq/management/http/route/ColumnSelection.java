@@ -1,8 +1,10 @@
 package io.sluicemq.management.http.route;
 
+import io.sluicemq.adminapi.FieldProjection;
 import io.sluicemq.adminapi.RecordJson;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.function.UnaryOperator;
 import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.node.ObjectNode;
 
@@ -43,12 +45,20 @@ public record ColumnSelection(List<String[]> paths) {
         return paths.isEmpty();
     }
 
-    /** Ignores columns that the row does not have. */
-    Object project(Object row) {
+    /** Returns the function that selects the columns of a record or a tree. It ignores those that a row does not have. */
+    UnaryOperator<Object> projection() {
         if (paths.isEmpty()) {
-            return row;
+            return UnaryOperator.identity();
         }
-        ObjectNode whole = row instanceof Record item ? RecordJson.fields(item, this::includes) : (ObjectNode) row;
+        FieldProjection fields = new FieldProjection(paths.stream().map(names -> names[0]).toList());
+        boolean nested = paths.stream().anyMatch(names -> names.length > 1);
+        return row -> switch (row) {
+            case Record item -> nested ? select((ObjectNode) RecordJson.tree(fields.of(item))) : fields.of(item);
+            default -> select((ObjectNode) row);
+        };
+    }
+
+    private ObjectNode select(ObjectNode whole) {
         ObjectNode result = ApiJson.object();
         for (String[] names : paths) {
             copy(whole, result, names, 0);

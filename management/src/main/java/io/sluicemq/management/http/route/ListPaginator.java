@@ -12,6 +12,7 @@ import java.util.Objects;
 import java.util.Set;
 import java.util.function.Function;
 import java.util.function.Predicate;
+import java.util.function.UnaryOperator;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
@@ -68,8 +69,9 @@ public final class ListPaginator<T> {
          * @param row returns null for an item that no longer exists
          */
         public ApiResponse toResponse(Function<T, @Nullable Object> row, ColumnSelection columns) {
+            UnaryOperator<Object> projection = columns.projection();
             return ApiResponse.chunkedRows(items.size(), out -> ApiJson.writeItems(out, size == 0 ? null : envelope(),
-                    items, each -> row.apply(each) instanceof Object found ? columns.project(found) : null));
+                    items, each -> row.apply(each) instanceof Object found ? projection.apply(found) : null));
         }
 
         private ListPage<T> envelope() {

@@ -9,6 +9,7 @@ import io.sluicemq.api.admin.MessageRates;
 import io.sluicemq.api.admin.QueueDescriptor;
 import io.sluicemq.api.admin.QueueView;
 import io.sluicemq.api.admin.ServerAdmin;
+import io.sluicemq.api.admin.TrafficSample;
 import io.sluicemq.api.diagnosis.Verdict;
 import io.sluicemq.base.ImmutableCopy;
 import io.sluicemq.management.http.route.ApiRequest;
@@ -19,6 +20,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.PriorityQueue;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 import java.util.function.Function;
 import java.util.function.Supplier;
@@ -36,6 +38,9 @@ public final class BrokerSnapshotCache {
     public static final int MAX_TOP_QUEUES = 50;
 
     private static final int BATCH_SIZE = 4096;
+
+    /** The trends that a verdict reads are sampled at this interval. */
+    private static final long RECENT_VERDICT_NANOS = TimeUnit.SECONDS.toNanos(TrafficSample.INTERVAL_SECONDS);
 
     private final BrokerAdmin broker;
     private final SingleFlightCache<List<QueueDescriptor>> definitions = new SingleFlightCache<>(System::nanoTime);
@@ -169,8 +174,18 @@ public final class BrokerSnapshotCache {
 
     /** Returns the verdict on all virtual hosts. */
     public Verdict verdict(ApiRequest call, ServerAdmin server) {
-        return get(call, hasManyQueues(), verdict,
-                () -> call.await(broker.diagnostics().snapshot()).diagnose(call.await(server.links().status())));
+        return get(call, hasManyQueues(), verdict, () -> diagnose(call, server));
+    }
+
+    /** Like {@link #verdict}, but accepts an older one, so that few requests for some queues wait for a scan of all. */
+    Verdict recentVerdict(ApiRequest call, ServerAdmin server) {
+        return hasManyQueues()
+                ? verdict.get(call, RECENT_VERDICT_NANOS, () -> diagnose(call, server))
+                : diagnose(call, server);
+    }
+
+    private Verdict diagnose(ApiRequest call, ServerAdmin server) {
+        return call.await(broker.diagnostics().snapshot()).diagnose(call.await(server.links().status()));
     }
 
     public List<AddressView> addresses(ApiRequest call) {

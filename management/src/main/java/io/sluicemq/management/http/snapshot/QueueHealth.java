@@ -13,7 +13,7 @@ import java.util.List;
 public record QueueHealth(Verdict verdict) {
 
     public static QueueHealth of(ApiRequest call, BrokerSnapshotCache snapshots, ServerAdmin server) {
-        return new QueueHealth(snapshots.verdict(call, server));
+        return new QueueHealth(snapshots.recentVerdict(call, server));
     }
 
     public boolean hasIncident(QueueView queue) {

@@ -11,7 +11,7 @@ import org.jspecify.annotations.Nullable;
 /**
  * Caches one expensive result and coalesces concurrent loads, so ten open consoles cost the same as one. Thread-safe.
  *
- * <p>Invariant: at most one load is in flight. A result is reused for ten times its load time, at least one second.
+ * <p>Invariant: at most one load is in flight. A result is reused for ten times its load time, by default at least one second.
  *
  * @param <T> an immutable result, softly referenced
  */
@@ -22,7 +22,8 @@ final class SingleFlightCache<T> {
 
     private final LongSupplier clock;
     private SoftReference<T> last = new SoftReference<>(null);
-    private long expiryNanos;
+    private long loadedNanos;
+    private long loadTimeNanos;
     /** Null if no load is in flight. */
     private @Nullable CompletableFuture<T> running;
 
@@ -33,11 +34,17 @@ final class SingleFlightCache<T> {
 
     /** Returns the cached value, joins a running load until the request deadline, or loads on the calling thread. */
     T get(ApiRequest call, Supplier<T> loader) {
+        return get(call, MIN_TTL_NANOS, loader);
+    }
+
+    /** @param minTtlNanos the age up to which this caller accepts a value, however fast its load was */
+    T get(ApiRequest call, long minTtlNanos, Supplier<T> loader) {
         CompletableFuture<T> future = new CompletableFuture<>();
         CompletableFuture<T> inFlight;
         synchronized (this) {
             T found = last.get();
-            if (found != null && expiryNanos - clock.getAsLong() > 0) {
+            long ttlNanos = Math.max(minTtlNanos, TTL_LOAD_TIME_FACTOR * loadTimeNanos);
+            if (found != null && clock.getAsLong() - loadedNanos < ttlNanos) {
                 return found;
             }
             inFlight = running;
@@ -53,9 +60,9 @@ final class SingleFlightCache<T> {
         try {
             T found = loader.get();
             synchronized (this) {
-                long now = clock.getAsLong();
+                loadedNanos = clock.getAsLong();
                 last = new SoftReference<>(found);
-                expiryNanos = now + Math.max(MIN_TTL_NANOS, TTL_LOAD_TIME_FACTOR * (now - start));
+                loadTimeNanos = loadedNanos - start;
                 running = null;
             }
             future.complete(found);

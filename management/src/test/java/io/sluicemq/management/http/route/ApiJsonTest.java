@@ -4,6 +4,7 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.sluicemq.adminapi.FieldProjection;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.io.OutputStream;
@@ -35,6 +36,7 @@ class ApiJsonTest {
                 Named.of("a string", LARGE),
                 Named.of("a record", new Row(LARGE)),
                 Named.of("nested values", new Row(List.of(Map.of("key", new Row(LARGE))))),
+                Named.of("selected fields", new FieldProjection(List.of("value")).of(new Row(LARGE))),
                 Named.of("a tree", ApiJson.object().put("key", LARGE)),
                 Named.of("a tree in a record", new Row(ApiJson.object().put("key", LARGE))));
     }

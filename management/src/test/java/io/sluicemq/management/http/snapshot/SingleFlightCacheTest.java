@@ -51,6 +51,18 @@ class SingleFlightCacheTest {
     }
 
     @Test
+    void shouldShareTheLatestValueWithACallerThatAcceptsAnOlderOne() {
+        long minTtlNanos = TimeUnit.SECONDS.toNanos(10);
+        load(1);
+        advance(9_999);
+        assertThat(cache.get(call, minTtlNanos, loads::incrementAndGet)).isEqualTo(1);
+        assertThat(load(1)).isEqualTo(2);
+        assertThat(cache.get(call, minTtlNanos, loads::incrementAndGet)).isEqualTo(2);
+        advance(10_000);
+        assertThat(cache.get(call, minTtlNanos, loads::incrementAndGet)).isEqualTo(3);
+    }
+
+    @Test
     void shouldCoalesceConcurrentLoads() throws Exception {
         CountDownLatch loading = new CountDownLatch(1);
         CountDownLatch proceed = new CountDownLatch(1);
