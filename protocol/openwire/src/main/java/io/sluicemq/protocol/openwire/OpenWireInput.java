@@ -65,10 +65,11 @@ final class OpenWireInput implements BodyAssembler.Listener {
         if (length <= 0 || (length > limit && !message)) {
             throw new OpenWireFormatException("frame size " + length + " is not between 1 and " + limit);
         }
-        if (in.writerIndex() - start < Math.min(length, limit)) {
+        int available = in.writerIndex() - start;
+        int read = message && canStreamContent(in, length, available) ? SCRATCH_BYTES : Math.min(length, limit);
+        if (available < read) {
             return false;
         }
-        int read = Math.min(length, limit);
         byte[] frame = message && read <= SCRATCH_BYTES ? scratch() : new byte[read];
         in.readerIndex(start).readBytes(frame, 0, read);
         if (message) {
@@ -81,6 +82,25 @@ final class OpenWireInput implements BodyAssembler.Listener {
             connection.onRequest(OpenWireDecoder.decode(frame, handshake.isFaultTolerant(), handshake.isLegacy()));
         }
         return true;
+    }
+
+    /**
+     * Returns whether the content should leave the input buffer before its frame is complete, and starts within the
+     * scratch array. The input buffer cannot move to the journal, so a paused sender would hold its memory.
+     */
+    private boolean canStreamContent(ByteBuf in, int length, int available) {
+        boolean wanted =
+                length > OpenWireHeader.MAX_BYTES || (available < length && connection.inbound().isMemoryShort());
+        if (!wanted || available < SCRATCH_BYTES) {
+            return false;
+        }
+        in.getBytes(in.readerIndex() + Integer.BYTES, scratch());
+        try {
+            return new OpenWireHeader(scratch, connection.handshake().isLegacy()).contentAt() + Integer.BYTES
+                    <= SCRATCH_BYTES;
+        } catch (OpenWireFormatException _) {
+            return false; // the fields are longer, or readMessage reports the error once more of them have arrived
+        }
     }
 
     /** The array may hold stale bytes after a frame; {@link #readMessage} rejects a message that extends into them. */

@@ -31,6 +31,7 @@ import java.time.Duration;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -131,8 +132,9 @@ class OpenWireConnectionIT {
         OpenWireTestClient client = open();
         client.send("q", LARGE);
         byte[] frame = client.connection.sent().getLast();
-        // The broker buffers up to the header limit. From there, single bytes also split the fields after the content.
-        int[] cuts = {0, OpenWireHeader.MAX_BYTES, OpenWireHeader.MAX_BYTES + Integer.BYTES, frame.length - 100};
+        // The broker buffers the first 4 KiB. Single bytes also split the fields after the content.
+        int[] cuts = {0, 4096, 4096 + Integer.BYTES, OpenWireHeader.MAX_BYTES, OpenWireHeader.MAX_BYTES + Integer.BYTES,
+            frame.length - 100};
         for (int i = 1; i < cuts.length; i++) {
             client.connection.send(Arrays.copyOfRange(frame, cuts[i - 1], cuts[i]));
         }
@@ -141,6 +143,38 @@ class OpenWireConnectionIT {
         }
         assertThat(client.replies()).containsExactly(OK);
         assertThat(consumer().bodies()).containsExactly(LARGE, LARGE);
+    }
+
+    @Test
+    void shouldFindTheContentOfALargeMessageOnBothSidesOfTheFirstFourKibibytes() {
+        OpenWireTestClient client = consumer();
+        for (int i = 0; i < 60; i++) {
+            String correlationId = "c".repeat(3920 + 3 * i);
+            assertThat(client.send("q", LARGE, null, PrimitiveCodec.encodeMap(Map.of()), correlationId)).contains(OK);
+            client.acknowledge(AckType.STANDARD, i, i);
+        }
+        assertThat(client.bodies()).hasSize(60).containsOnly(LARGE);
+    }
+
+    @ParameterizedTest
+    @ValueSource(ints = {100 << 10, 300 << 10})
+    void shouldNotWaitForOtherSendersThatPauseWithinAMessage(int bodyBytes) {
+        String body = "x".repeat(bodyBytes);
+        OpenWireTestClient first = open();
+        first.send("q", body);
+        byte[] frame = first.connection.sent().getLast();
+        int piece = 30 << 10;
+        List<OpenWireTestClient> senders = Stream.generate(this::open).limit(200).toList();
+        for (OpenWireTestClient each : senders) {
+            for (int i = 0; i < 3; i++) {
+                each.connection.send(Arrays.copyOfRange(frame, i * piece, (i + 1) * piece));
+            }
+        }
+
+        senders.getLast().connection.send(Arrays.copyOfRange(frame, 3 * piece, frame.length));
+
+        assertThat(senders.getLast().replies()).containsExactly(OK);
+        assertThat(consumer().bodies()).containsExactly(body, body);
     }
 
     @Test

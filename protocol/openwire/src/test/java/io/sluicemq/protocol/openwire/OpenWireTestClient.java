@@ -186,10 +186,14 @@ final class OpenWireTestClient {
     }
 
     List<OpenWireReply> send(String queue, String body, String userId, byte[] properties) {
+        return send(queue, body, userId, properties, null);
+    }
+
+    List<OpenWireReply> send(String queue, String body, String userId, byte[] properties, String correlationId) {
         OpenWireWriter out = command(OpenWireType.BYTES_MESSAGE).producerId("c", ID).destination(queue(queue));
         out.raw(transaction).destination(null);
         out.begin(OpenWireType.MESSAGE_ID).string(null).producerId("c", ID).int64(++sequence).int64(0);
-        out.zeros(27); // from originalTransactionId to type
+        out.zeros(6).string(correlationId).zeros(20); // from originalTransactionId to type
         out.binary(body.getBytes(UTF_8)).binary(properties);
         return call(out.zeros(16).string(userId).zeros(20));
     }
