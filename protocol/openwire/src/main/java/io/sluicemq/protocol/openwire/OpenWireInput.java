@@ -86,11 +86,13 @@ final class OpenWireInput implements BodyAssembler.Listener {
 
     /**
      * Returns whether the content should leave the input buffer before its frame is complete, and starts within the
-     * scratch array. The input buffer cannot move to the journal, so a paused sender would hold its memory.
+     * scratch array. The input buffer cannot move to the journal, so a paused sender would hold its memory. A small
+     * message stays there, so that a transient one needs no disk space.
      */
     private boolean canStreamContent(ByteBuf in, int length, int available) {
         boolean wanted =
-                length > OpenWireHeader.MAX_BYTES || (available < length && connection.inbound().isMemoryShort());
+                length > OpenWireHeader.MAX_BYTES || (length > BodyStore.THRESHOLD_BYTES && available < length
+                        && connection.inbound().isMemoryShort());
         if (!wanted || available < SCRATCH_BYTES) {
             return false;
         }
@@ -171,7 +173,12 @@ final class OpenWireInput implements BodyAssembler.Listener {
     public void onComplete(byte[] bytes, StoredBody stored) {
         byte[] header = Objects.requireNonNull(finishing);
         finishing = null;
-        submit(header, bytes, stored);
+        try {
+            submit(header, bytes, stored);
+        } catch (OpenWireFormatException e) {
+            // After a wait for the journal, the caller is not the decoder, and may have other uploads to resume.
+            connection.fail(String.valueOf(e.getMessage()));
+        }
     }
 
     private void submit(byte[] bytes, byte[] content, StoredBody stored) {

@@ -27,6 +27,7 @@ import io.sluicemq.protocol.openwire.codec.OpenWireHeader;
 import io.sluicemq.protocol.openwire.codec.OpenWireType;
 import io.sluicemq.protocol.openwire.codec.OpenWireWriter;
 import io.sluicemq.protocol.openwire.codec.PrimitiveCodec;
+import java.nio.ByteBuffer;
 import java.time.Duration;
 import java.util.Arrays;
 import java.util.List;
@@ -157,7 +158,7 @@ class OpenWireConnectionIT {
     }
 
     @ParameterizedTest
-    @ValueSource(ints = {100 << 10, 300 << 10})
+    @ValueSource(ints = {200 << 10, 300 << 10})
     void shouldNotWaitForOtherSendersThatPauseWithinAMessage(int bodyBytes) {
         String body = "x".repeat(bodyBytes);
         OpenWireTestClient first = open();
@@ -175,6 +176,27 @@ class OpenWireConnectionIT {
 
         assertThat(senders.getLast().replies()).containsExactly(OK);
         assertThat(consumer().bodies()).containsExactly(body, body);
+    }
+
+    @Test
+    void shouldCloseTheConnectionIfAMessageThatWaitedForTheJournalIsMalformed() {
+        OpenWireTestClient client = open().consume("other", 1);
+        client.send("q", LARGE);
+        byte[] frame = client.connection.sent().getLast();
+        int contentEnd = new String(frame, ISO_8859_1).lastIndexOf('x') + 1;
+        byte[] start = Arrays.copyOf(frame, contentEnd - 1);
+        ByteBuffer.wrap(start).putInt(contentEnd - Integer.BYTES); // the frame ends without the fields after the content
+        client.connection.send(start);
+        broker.fillDisk();
+        OpenWireTestClient other = open();
+        assertThat(Stream.generate(() -> other.send("q", LARGE)).limit(100)
+                .anyMatch(replies -> !replies.contains(OK))).as("the journal is full").isTrue();
+
+        client.connection.send(new byte[] {'x'});
+        assertThat(client.connection.isClosed()).isFalse();
+        broker.advance(Duration.ofSeconds(10));
+
+        assertDisconnected(client, client.replies());
     }
 
     @Test
