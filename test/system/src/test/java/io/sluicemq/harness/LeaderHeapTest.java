@@ -2,14 +2,22 @@ package io.sluicemq.harness;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import com.sun.management.GarbageCollectionNotificationInfo;
 import io.sluicemq.server.HeapTrimmer;
+import io.sluicemq.server.HeapTrimmer.Role;
 import io.sluicemq.testkit.Checkout;
 import io.sluicemq.testkit.ChildJvm;
+import java.lang.management.GarbageCollectorMXBean;
+import java.lang.management.ManagementFactory;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.concurrent.BlockingQueue;
+import java.util.concurrent.LinkedBlockingQueue;
 import java.util.function.LongPredicate;
+import javax.management.NotificationEmitter;
+import javax.management.openmbean.CompositeData;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
@@ -31,27 +39,54 @@ class LeaderHeapTest {
         }
     }
 
+    /** Allocates only while the trimmer is idle, because G1 cannot release the regions that fill during a cycle. */
     static final class Leader {
         /** The trimmer sizes the heap in percent of the live data, of which a node has about this much. */
         static final byte[][] LIVE = new byte[20 << 10][1024];
 
         static volatile byte[] garbage;
 
-        public static void main(String[] arguments) {
+        /** The size of the heap after the trimmer has handled the collection with this number. */
+        private record Sample(long collection, long heapMebibytes) {}
+
+        private final GarbageCollectorMXBean collector = ManagementFactory.getGarbageCollectorMXBeans().stream()
+                .filter(each -> each.getName().equals("G1 Young Generation")).findAny().orElseThrow();
+        private final BlockingQueue<Sample> samples = new LinkedBlockingQueue<>();
+        private long sampledCollection;
+
+        public static void main(String[] arguments) throws InterruptedException {
+            // The leader comes first, because a follower's heap can already reach 144 MiB and need no growth.
+            HeapTrimmer.setRole(Role.LEADER);
             HeapTrimmer.install();
-            HeapTrimmer.setRole(HeapTrimmer.Role.FOLLOWER);
-            allocateUntil(heapMebibytes -> heapMebibytes >= 96);
-            HeapTrimmer.setRole(HeapTrimmer.Role.LEADER);
-            allocateUntil(heapMebibytes -> heapMebibytes >= 144);
-            System.err.println("The heap has grown.");
-            HeapTrimmer.setRole(HeapTrimmer.Role.FOLLOWER);
-            allocateUntil(heapMebibytes -> heapMebibytes < 144);
+            Leader node = new Leader();
+            node.startSampling();
+            node.allocateUntil(Role.LEADER, heapMebibytes -> heapMebibytes >= 144);
+            node.allocateUntil(Role.FOLLOWER, heapMebibytes -> heapMebibytes < 144);
+            node.allocateUntil(Role.FOLLOWER, heapMebibytes -> heapMebibytes >= 96);
+            node.allocateUntil(Role.LEADER, heapMebibytes -> heapMebibytes >= 144);
         }
 
-        private static void allocateUntil(LongPredicate condition) {
-            while (!condition.test(Runtime.getRuntime().totalMemory() >> 20)) {
-                garbage = new byte[1024];
-            }
+        /** The JVM calls the listeners in the order of their registration, so this one runs after the trimmer. */
+        private void startSampling() {
+            ((NotificationEmitter) collector).addNotificationListener((notification, _) -> {
+                CompositeData details = (CompositeData) notification.getUserData();
+                long collection = GarbageCollectionNotificationInfo.from(details).getGcInfo().getId();
+                samples.add(new Sample(collection, Runtime.getRuntime().totalMemory() >> 20));
+            }, null, null);
+            sampledCollection = collector.getCollectionCount();
+        }
+
+        private void allocateUntil(Role role, LongPredicate condition) throws InterruptedException {
+            HeapTrimmer.setRole(role);
+            Sample sample;
+            do {
+                while (collector.getCollectionCount() == sampledCollection) {
+                    garbage = new byte[1024];
+                }
+                sample = samples.take();
+                sampledCollection = sample.collection;
+            } while (!condition.test(sample.heapMebibytes));
+            System.err.println(role + " has " + sample.heapMebibytes + " MiB.");
         }
     }
 }
