@@ -17,7 +17,10 @@ jobs:
     container: &container
       image: buildpack-deps:bookworm-scm
       # The full-disk tests mount a small tmpfs, and the Kubernetes stage creates networks. The init process reaps the brokers that crash tests kill.
-      options: --init --cap-add SYS_ADMIN --cap-add NET_ADMIN --security-opt apparmor=unconfined --shm-size 1g
+      # The power cuts need FUSE and loop devices, which the kernel creates in the /dev of the runner.
+      options: >-
+        --init --cap-add SYS_ADMIN --cap-add NET_ADMIN --security-opt apparmor=unconfined --shm-size 1g
+        --device /dev/fuse --device /dev/loop-control --device-cgroup-rule "b 7:* rw" --volume /dev:/dev
     steps:
       - uses: actions/checkout@v5
       - uses: actions/setup-java@v5

@@ -58,10 +58,13 @@ jobs:
 
   test:
     runs-on: ubuntu-24.04
-    timeout-minutes: 180
+    timeout-minutes: 360
     container:
       image: buildpack-deps:bookworm-scm
-      options: --init --cap-add SYS_ADMIN --cap-add NET_ADMIN --security-opt apparmor=unconfined --shm-size 1g
+      # The power cuts need FUSE and loop devices, which the kernel creates in the /dev of the runner.
+      options: >-
+        --init --cap-add SYS_ADMIN --cap-add NET_ADMIN --security-opt apparmor=unconfined --shm-size 1g
+        --device /dev/fuse --device /dev/loop-control --device-cgroup-rule "b 7:* rw" --volume /dev:/dev
     steps:
       - uses: actions/checkout@v5
       - uses: actions/setup-java@v5
