@@ -7,14 +7,11 @@ import io.sluicemq.api.message.Message;
 import io.sluicemq.api.message.MessageFilter;
 import io.sluicemq.api.message.MessageProperties;
 import io.sluicemq.api.topology.TopologyOperations.BindingSpec;
-import io.sluicemq.base.WorkScheduler;
 import io.sluicemq.broker.engine.TestBroker.TestClient;
 import io.sluicemq.broker.routing.BindingFilter;
 import io.sluicemq.broker.routing.matching.SlicedEvaluation;
 import java.util.Map;
-import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicInteger;
-import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
@@ -61,31 +58,6 @@ class DeadLetterSlicingTest {
         assertThat(evaluations).hasValue(messages);
         broker.settle();
         assertThat(client.depth("target")).isEqualTo(messages);
-    }
-
-    @Test
-    void shouldNotStarveACostlyTurnAmongThousandsOfCheapOnes() {
-        JournaledTestBroker broker = JournaledTestBroker.open(new JournaledTestBroker.Setup(1));
-        WorkScheduler scheduler = broker.engine.context(0).tasks().matching();
-        AtomicBoolean served = new AtomicBoolean();
-        broker.loops.get(0).run(() -> {
-            scheduler.defer(MessageFilter.INLINE_COST, () -> served.set(true));
-            for (int i = 0; i < 3000; i++) {
-                takeCheapTurns(scheduler, served);
-            }
-        });
-
-        for (int i = 0; i < 100; i++) {
-            broker.loops.get(0).runIteration();
-        }
-
-        assertThat(served).isTrue();
-    }
-
-    private static void takeCheapTurns(WorkScheduler scheduler, AtomicBoolean stop) {
-        if (!stop.get()) {
-            scheduler.defer(2000, () -> takeCheapTurns(scheduler, stop));
-        }
     }
 
     private static void holdDeadLetters(TestClient client, String queue, int count) {

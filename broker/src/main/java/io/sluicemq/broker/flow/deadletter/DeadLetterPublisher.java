@@ -90,10 +90,11 @@ public final class DeadLetterPublisher {
         this.admission = new AdmissionController(
                 host, storage.loop(), metrics.counters(), memory, metrics.blockedNanos(),
                 ConnectionIdentity.named("virtual host '" + host.name() + "'"), true);
-        this.growth =
-                new GrowthAdmission(host, storage, memory, admission, this::awaitsJournal, routeWatchers, this::resume);
+        RouteRetries retries = new RouteRetries(tasks.matching());
+        this.growth = new GrowthAdmission(host, storage, memory, admission, this::awaitsJournal, routeWatchers, retries,
+                this::resume);
         this.router = new DeadLetterRouter(host, tasks, memory, metrics, routeWatchers, createOnDemand, growth,
-                new DueMessages(host, growth, overdueQueues), this);
+                new DueMessages(host, growth, overdueQueues), retries, this);
         this.context = new DeadLetterRequest.Context(host, storage, memory, metrics, admission, router, this);
     }
 

@@ -89,7 +89,7 @@ final class DeadLetterRouter {
     DeadLetterRouter(
             RoutingView host, LoopTasks tasks, LoopMemoryTracker memory, LoopMetrics metrics, IntConsumer routeWatchers,
             BiPredicate<QueueSpec, String> createOnDemand, GrowthAdmission growth, DueMessages dueMessages,
-            DeadLetterPublisher publisher) {
+            RouteRetries retries, DeadLetterPublisher publisher) {
         this.dueMessages = dueMessages;
         this.growth = growth;
         this.createOnDemand = createOnDemand;
@@ -99,7 +99,7 @@ final class DeadLetterRouter {
         this.metrics = metrics;
         this.routeWatchers = routeWatchers;
         this.publisher = publisher;
-        this.retries = new RouteRetries(tasks.matching());
+        this.retries = retries;
     }
 
     /** Returns false if the queue must keep the message until it is resumed. */
@@ -131,7 +131,7 @@ final class DeadLetterRouter {
     void retryAll() {
         held.values().forEach(HeldDeadLetters::scheduleRetry);
         routeDependentWaits.forEach(retries::schedule);
-        growth.onRoutesChanged(retries);
+        growth.onRoutesChanged();
     }
 
     /** Routes a dead letter, and then submits, drops or holds it. */
@@ -287,6 +287,7 @@ final class DeadLetterRouter {
 
     void unwatchRoutes(AddressWaits waits) {
         if (routeDependentWaits.remove(waits)) {
+            retries.cancel(waits);
             routeWatchers.accept(-1);
         }
     }

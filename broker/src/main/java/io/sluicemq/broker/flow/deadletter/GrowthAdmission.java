@@ -48,6 +48,7 @@ final class GrowthAdmission {
     private final AdmissionController admission;
     private final BooleanSupplier awaitsJournal;
     private final IntConsumer routeWatchers;
+    private final RouteRetries retries;
     private final Consumer<Queue> resume;
     private final Runnable retryAll;
     private final Map<Queue, GrowthRequest> waiting = new LinkedHashMap<>(0);
@@ -57,13 +58,14 @@ final class GrowthAdmission {
      * @param resume makes a queue offer its next dead letter again
      */
     GrowthAdmission(RoutingView host, LoopStorage storage, LoopMemoryTracker memory, AdmissionController admission,
-            BooleanSupplier awaitsJournal, IntConsumer routeWatchers, Consumer<Queue> resume) {
+            BooleanSupplier awaitsJournal, IntConsumer routeWatchers, RouteRetries retries, Consumer<Queue> resume) {
         this.host = host;
         this.storage = storage;
         this.memory = memory;
         this.admission = admission;
         this.awaitsJournal = awaitsJournal;
         this.routeWatchers = routeWatchers;
+        this.retries = retries;
         this.resume = resume;
         this.retryAll = admission::retryBlocked;
     }
@@ -137,7 +139,7 @@ final class GrowthAdmission {
     }
 
     /** Routes the waiting dead letters again. */
-    void onRoutesChanged(RouteRetries retries) {
+    void onRoutesChanged() {
         waiting.values().forEach(retries::schedule);
     }
 
@@ -227,6 +229,7 @@ final class GrowthAdmission {
         protected void onAdmitted() {
             source.alarm().endWaits(this);
             routeWatchers.accept(-1);
+            retries.cancel(this);
             if (waiting.remove(source, this)) {
                 source.loop().execute(() -> resume.accept(source));
             }

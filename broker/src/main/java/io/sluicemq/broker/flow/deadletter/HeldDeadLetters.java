@@ -129,6 +129,7 @@ final class HeldDeadLetters implements RouteRetries.Retry {
         }
         if (size() == 0) {
             closed = true;
+            retries.cancel(this);
             router.onDrained(queue);
         }
     }

@@ -8,6 +8,8 @@ import java.util.SequencedSet;
 /**
  * Routes waiting dead letters again in slices, because one change of the routes can concern every queue. The retries of a
  * virtual host have one turn in the scheduler at a time, so they compete for the loop as one client.
+ *
+ * <p>A wait cancels its retry when it ends, so the limits of the waits also bound the pending retries.
  */
 @LoopOwned
 final class RouteRetries {
@@ -20,6 +22,7 @@ final class RouteRetries {
 
     private final WorkScheduler scheduler;
     private final SequencedSet<Retry> pending = new LinkedHashSet<>(0);
+    private boolean turnRequested;
 
     RouteRetries(WorkScheduler scheduler) {
         this.scheduler = scheduler;
@@ -27,19 +30,28 @@ final class RouteRetries {
 
     /** Runs the retry in a later task. One that is pending keeps its position, so frequent changes starve none. */
     void schedule(Retry retry) {
-        if (pending.isEmpty()) {
-            requestTurn();
-        }
         pending.add(retry);
+        requestTurn();
+    }
+
+    /** Does nothing unless the retry is pending. */
+    void cancel(Retry retry) {
+        pending.remove(retry);
     }
 
     private void requestTurn() {
-        scheduler.defer(DeadLetterRouter.BASE_COST, () -> {
+        if (!turnRequested && !pending.isEmpty()) {
+            turnRequested = true;
+            scheduler.defer(DeadLetterRouter.BASE_COST, this::runTurn);
+        }
+    }
+
+    private void runTurn() {
+        turnRequested = false;
+        if (!pending.isEmpty()) {
             Retry next = pending.removeFirst();
-            if (!pending.isEmpty()) {
-                requestTurn();
-            }
+            requestTurn();
             next.routeAgain();
-        });
+        }
     }
 }
