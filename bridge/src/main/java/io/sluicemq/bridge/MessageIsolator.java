@@ -1,9 +1,12 @@
 package io.sluicemq.bridge;
 
 import io.sluicemq.api.consumer.Delivery;
+import io.sluicemq.api.link.LinkDelivery;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.base.OneShotTimer;
+import java.util.ArrayDeque;
+import java.util.Collections;
 import java.util.HashMap;
 import java.util.LinkedHashSet;
 import java.util.List;
@@ -50,21 +53,53 @@ final class MessageIsolator {
     /** The probes of different routes take turns. One that waits for a full queue delays the others only this long. */
     private static final long TURN_NANOS = TimeUnit.SECONDS.toNanos(1);
 
+    /** Identifies a message of a queue across its deliveries. */
+    private record MessageKey(int priority, long arrivalOrder) {}
+
+    private record Probe(Delivery delivery, MessageKey key) {}
+
+    /**
+     * Counts failures by message. The next probe must not inherit those of a message that has left the queue, and a
+     * skipped message, which each connection sends again, must not reset those of the one behind it.
+     */
+    private static final class FailureCounter {
+        private static final int CAPACITY = 64;
+
+        private final ArrayDeque<MessageKey> recent = new ArrayDeque<>(0);
+
+        /** Returns whether the message has now failed often enough to be refused. */
+        boolean add(MessageKey failed) {
+            if (recent.size() == CAPACITY) {
+                recent.removeFirst();
+            }
+            recent.addLast(failed);
+            if (Collections.frequency(recent, failed) < UNCERTAIN_FAILURES) {
+                return false;
+            }
+            recent.removeIf(failed::equals);
+            return true;
+        }
+
+        void clear() {
+            recent.clear();
+        }
+    }
+
     /** The messages of one queue that were in flight at an error. */
     private static final class Suspects {
         private long remaining;
-        private int failures;
+        private final FailureCounter failures = new FailureCounter();
         /** The lost connections since a probe other than a witness was accepted, and those that followed a witness. */
         private int losses;
-        private int witnessedLosses;
+        private final FailureCounter witnessedLosses = new FailureCounter();
         private int witnessDistance = 1;
         private boolean needsWitness;
         private boolean witnessed;
 
         void clear() {
-            failures = 0;
+            failures.clear();
             losses = 0;
-            witnessedLosses = 0;
+            witnessedLosses.clear();
             witnessDistance = 1;
             needsWitness = false;
             witnessed = false;
@@ -121,7 +156,7 @@ final class MessageIsolator {
             probing.add(next);
             turn.start(TURN_NANOS, this::startTurn);
             if (next.probe != null) {
-                next.sender.accept(next.probe);
+                next.sender.accept(next.probe.delivery);
             }
         }
     }
@@ -131,7 +166,7 @@ final class MessageIsolator {
         private final String queue;
         private final Consumer<Delivery> sender;
         private @Nullable Suspects suspects;
-        private @Nullable Delivery probe;
+        private @Nullable Probe probe;
         /** The error that the probe has met, until it is judged. */
         private @Nullable Incident incident;
         private boolean failed;
@@ -162,12 +197,12 @@ final class MessageIsolator {
         }
 
         /** Returns false if the attachment must skip the message, so that a witness overtakes it. */
-        boolean send(Delivery delivery) {
+        boolean send(LinkDelivery delivery) {
             if (overtaken < witnessDistance) {
                 overtaken++;
                 return false;
             }
-            probe = delivery;
+            probe = new Probe(delivery, new MessageKey(delivery.message().priority(), delivery.arrivalOrder()));
             waiting.add(this);
             startTurn();
             return true;
@@ -179,7 +214,7 @@ final class MessageIsolator {
                 progressed = true;
                 lossesByQueue.remove(queue);
             }
-            if (!delivery.equals(probe)) {
+            if (probe == null || !delivery.equals(probe.delivery)) {
                 return;
             }
             probe = null;
@@ -232,24 +267,21 @@ final class MessageIsolator {
                 return null;
             }
             if (isLoss(met.cause)) {
-                return isCauseOfLoss(suspects) ? new Verdict(probe, met.cause, false) : null;
+                return isCauseOfLoss(probe.key, suspects) ? new Verdict(probe.delivery, met.cause, false) : null;
             }
             boolean definite = DEFINITE_ERRORS.contains(met.cause.getCondition());
-            if (!definite || met.routes > 1) {
-                suspects.failures = (suspects.failures + 1) % UNCERTAIN_FAILURES;
-                if (suspects.failures > 0) {
-                    return null;
-                }
+            if ((!definite || met.routes > 1) && !suspects.failures.add(probe.key)) {
+                return null;
             }
-            return new Verdict(probe, met.cause, definite);
+            return new Verdict(probe.delivery, met.cause, definite);
         }
 
-        private boolean isCauseOfLoss(Suspects evidence) {
+        private boolean isCauseOfLoss(MessageKey message, Suspects evidence) {
             if (sendsWitness()) {
                 evidence.witnessDistance = witnessDistance % MAX_OVERTAKEN + 1;
                 return false;
             }
-            if (evidence.witnessed && ++evidence.witnessedLosses == UNCERTAIN_FAILURES) {
+            if (evidence.witnessed && evidence.witnessedLosses.add(message)) {
                 evidence.clear();
                 return true;
             }

@@ -375,7 +375,7 @@ final class RouteSender extends RouteAttachment implements PeerSender.Handler, L
         }
         if (prober == null || !prober.isActive()) {
             attachment().deliver(delivery);
-        } else if (!prober.send(delivery)) {
+        } else if (!prober.send(ofLink(delivery))) {
             consumer().written(delivery.windowBytes());
             postpone(delivery);
         }

@@ -22,6 +22,9 @@ public interface LinkDelivery extends Delivery {
     /** Returns the sequence number, which is already durable; 0 if there is none. Numbers ascend, with gaps. */
     long number();
 
+    /** Returns the message's arrival order among those of its priority in the queue, which a requeue preserves. */
+    long arrivalOrder();
+
     /** Returns the path to send with the message. It ends with this node. */
     List<String> path();
 

@@ -363,6 +363,11 @@ public final class LinkConsumer {
         }
 
         @Override
+        public long arrivalOrder() {
+            return entry.sequence();
+        }
+
+        @Override
         public void setRefusal(String reason) {
             int[] kept = reason.codePoints().limit(MAX_REFUSAL_LENGTH).toArray();
             refusal = new String(kept, 0, kept.length);
