@@ -35,8 +35,11 @@ public final class MessageScan implements QueueJournal.MessageReadCallback {
     private static final int MAX_SLICE_EXAMINED = 16_384;
     private static final long MAX_SLICE_BYTES = 1 << 20;
 
-    /** The work of locating a message, in the units of {@link MessageFilter#cost}. */
-    private static final long MESSAGE_COST = 512;
+    /**
+     * The work of locating, decoding and indexing a message, in the units of {@link MessageFilter#cost}, so that the
+     * loop examines at most 128 in one iteration. Scans are rare, so they often run before the JIT has compiled them.
+     */
+    private static final long MESSAGE_COST = 8192;
 
     /**
      * A selected message, with a reference to its body that the receiver must release.
