@@ -36,8 +36,8 @@ public final class MessageScan implements QueueJournal.MessageReadCallback {
     private static final long MAX_SLICE_BYTES = 1 << 20;
 
     /**
-     * The work of locating, decoding and indexing a message, in the units of {@link MessageFilter#cost}, so that the
-     * loop examines at most 128 in one iteration. Scans are rare, so they often run before the JIT has compiled them.
+     * The work of locating, testing and indexing a message, in the units of {@link MessageFilter#cost}, so that a slice
+     * of the scheduler covers at most 128. Scans are rare, so they often run before the JIT has compiled them.
      */
     private static final long MESSAGE_COST = 8192;
 
