@@ -137,6 +137,26 @@ class MessageAdminTest {
         assertThat(broker.counters().get(Counter.UNROUTED)).isZero();
     }
 
+    /** An iteration can include the end of one slice of the scheduler and all of the next. */
+    @Test
+    void shouldExamineFewMessagesInOneLoopIteration() {
+        use(JournaledTestBroker.fresh(2));
+        client.declaresDurable("q", Map.of());
+        fill(numbers(0, 2000), false);
+        List<Message> examined = new ArrayList<>();
+
+        CompletableFuture<MessageOperationStatus> count =
+                admin.apply(ANN, "/", "q", MessageSelection.ALL.and(examined::add),
+                        MessageAction.toQueue(Kind.COUNT, "q"));
+
+        for (int i = 0; i < 1000 && !count.isDone(); i++) {
+            broker.loops.get(i % 2).runIteration();
+            assertThat(examined.size()).isLessThanOrEqualTo(256);
+            examined.clear();
+        }
+        assertThat(count).isCompletedWithValueMatching(status -> status.processed() == 2000);
+    }
+
     private void assertNothingLeftAfterDeletingAll() {
         for (String queue : List.of("q", "to")) {
             settled(admin.apply(ANN, "/", queue, MessageSelection.ALL, MessageAction.of(Kind.DELETE)));
