@@ -58,6 +58,9 @@ final class MessageIsolator {
 
     private record Probe(Delivery delivery, MessageKey key) {}
 
+    /** The failure of another route's probe while this route had messages in flight. */
+    private record SharedFailure(FailureCounter counter, MessageKey probe) {}
+
     /**
      * Counts failures by message. The next probe must not inherit those of a message that has left the queue, and a
      * skipped message, which each connection sends again, must not reset those of the one behind it.
@@ -80,6 +83,10 @@ final class MessageIsolator {
             return true;
         }
 
+        void removeOne(MessageKey failed) {
+            recent.removeLastOccurrence(failed);
+        }
+
         void clear() {
             recent.clear();
         }
@@ -92,6 +99,7 @@ final class MessageIsolator {
         /** The lost connections since a probe other than a witness was accepted, and those that followed a witness. */
         private int losses;
         private final FailureCounter witnessedLosses = new FailureCounter();
+        private @Nullable SharedFailure sharedFailure;
         private int witnessDistance = 1;
         private boolean needsWitness;
         private boolean witnessed;
@@ -169,6 +177,7 @@ final class MessageIsolator {
         private @Nullable Probe probe;
         /** The error that the probe has met, until it is judged. */
         private @Nullable Incident incident;
+        private @Nullable ErrorCondition lastCause;
         private boolean failed;
         private boolean progressed;
         /** The messages that the witness overtakes; 0 unless this attachment sends one. */
@@ -231,25 +240,31 @@ final class MessageIsolator {
         }
 
         /**
-         * Records the error that ends the attachment. Only the first counts.
+         * Records an error that ends the attachment. Only the first can blame its probe. A later one still makes its
+         * messages suspects, because they stay in flight while the attachment stops.
          *
          * @param cause the same instance for all attachments that it ends; null if the peer gave no reason
          */
         @SuppressWarnings("ReferenceEquality")
         void onFailure(@Nullable ErrorCondition cause, long unsettled) {
-            if (!failed && cause != null && unsettled > 0 && !waiting.contains(this)
+            if (cause != null && cause != lastCause && unsettled > 0 && !waiting.contains(this)
                     && (isLoss(cause) ? countLoss() : mayConcernMessage(cause))) {
                 if (lastIncident == null || lastIncident.cause != cause) {
                     lastIncident = new Incident(cause, probing.isEmpty() ? null : probing.getLast());
                 }
                 lastIncident.routes++;
-                incident = probing.contains(this) ? lastIncident : null;
+                incident = probing.contains(this) ? lastIncident : incident;
                 suspects = suspectsByQueue.computeIfAbsent(queue, _ -> new Suspects());
                 suspects.remaining = Math.max(suspects.remaining, unsettled);
+                if (lastIncident.latestProber instanceof Prober other && other != this && !isLoss(cause)
+                        && other.suspects != null && other.probe != null) {
+                    suspects.sharedFailure = new SharedFailure(other.suspects.failures, other.probe.key);
+                }
             }
             checksUserIds |=
                     unsettled > 0 && cause != null && AmqpError.UNAUTHORIZED_ACCESS.equals(cause.getCondition());
             failed = true;
+            lastCause = cause;
             endTurn();
         }
 
@@ -272,6 +287,11 @@ final class MessageIsolator {
             boolean definite = DEFINITE_ERRORS.contains(met.cause.getCondition());
             if ((!definite || met.routes > 1) && !suspects.failures.add(probe.key)) {
                 return null;
+            }
+            // This message explains that failure. Otherwise three such messages would get a healthy probe refused.
+            if (suspects.sharedFailure instanceof SharedFailure explained) {
+                explained.counter.removeOne(explained.probe);
+                suspects.sharedFailure = null;
             }
             return new Verdict(probe.delivery, met.cause, definite);
         }

@@ -9,6 +9,7 @@ import io.sluicemq.testkit.ManualLoop;
 import java.lang.reflect.Proxy;
 import java.util.List;
 import java.util.stream.LongStream;
+import java.util.stream.Stream;
 import org.apache.qpid.protonj2.types.Symbol;
 import org.apache.qpid.protonj2.types.transport.AmqpError;
 import org.apache.qpid.protonj2.types.transport.ErrorCondition;
@@ -46,14 +47,44 @@ class MessageIsolatorTest {
         assertThat(refusals(AmqpError.INTERNAL_ERROR, 1, 1, 1, 2)).containsExactly(false, false, true, true);
     }
 
+    @Test
+    void shouldNotBlameAProbeForTheMessagesOfAStoppingAttachment() {
+        MessageIsolator.Prober stopping = isolator.open("invoices", _ -> {});
+        loop.run(() -> stopping.onFailure(new ErrorCondition(AmqpError.RESOURCE_LIMIT_EXCEEDED, ""), 10));
+
+        assertThat(isRefused("orders", 1, AmqpError.DECODE_ERROR, stopping)).isFalse();
+        assertThat(isolator.open("invoices", _ -> {}).isActive()).isTrue();
+    }
+
+    @Test
+    void shouldNotCountAFailureThatAnotherRoutesMessageExplains() {
+        for (int poison = 0; poison < 5; poison++) {
+            assertThat(isRefused("orders", 1, AmqpError.DECODE_ERROR, isolator.open("invoices", _ -> {}))).isFalse();
+            assertThat(isRefused("invoices", poison, AmqpError.DECODE_ERROR)).isTrue();
+        }
+    }
+
+    @Test
+    void shouldRefuseAProbeThatAlwaysFailsBesideAHealthyRoute() {
+        assertThat(Stream.generate(() -> isolator.open("invoices", _ -> {})).limit(3)
+                .map(busy -> isRefused("orders", 1, AmqpError.DECODE_ERROR, busy))).containsExactly(false, false, true);
+    }
+
     /** Sends each message on a new attachment, which meets the error, and returns whether it was refused. */
     private List<Boolean> refusals(Symbol error, long... arrivalOrders) {
-        return LongStream.of(arrivalOrders).mapToObj(arrivalOrder -> loop.call(() -> {
-            MessageIsolator.Prober prober = isolator.open("orders", _ -> {});
+        return LongStream.of(arrivalOrders).mapToObj(arrivalOrder -> isRefused("orders", arrivalOrder, error)).toList();
+    }
+
+    /** @param others the attachments that the same error ends with a message in flight */
+    private boolean isRefused(String queue, long arrivalOrder, Symbol error, MessageIsolator.Prober... others) {
+        return loop.call(() -> {
+            ErrorCondition cause = new ErrorCondition(error, "");
+            MessageIsolator.Prober prober = isolator.open(queue, _ -> {});
             prober.send(delivery(arrivalOrder));
-            prober.onFailure(new ErrorCondition(error, ""), 1);
+            prober.onFailure(cause, 1);
+            List.of(others).forEach(other -> other.onFailure(cause, 1));
             return prober.judge() != null;
-        })).toList();
+        });
     }
 
     private static LinkDelivery delivery(long arrivalOrder) {
