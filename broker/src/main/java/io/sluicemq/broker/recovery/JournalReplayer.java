@@ -57,8 +57,7 @@ public final class JournalReplayer implements JournalReplayVisitor {
     private final LongHashSet nonDurableQueues = new LongHashSet();
     private final Long2LongHashMap moves = new Long2LongHashMap(MISSING);
     private final QueueUpdateVisitor updates = new QueueUpdateVisitor();
-    /** Header sizes, by position, of message bodies that no commit has referenced yet. */
-    private final Long2LongHashMap bodyHeaders = new Long2LongHashMap(MISSING);
+    private final UncommittedHeaderSizes headerSizes = new UncommittedHeaderSizes();
     private final RecoveredChunks chunks = new RecoveredChunks();
     private final Function<QueueKind, QueueStorage> storage;
     private List<RecordReplayer> extensions;
@@ -147,7 +146,7 @@ public final class JournalReplayer implements JournalReplayVisitor {
                 case JournalRecordType.BODY -> {
                     MessageRecord.check(payload);
                     referenceChunks(position, payload);
-                    bodyHeaders.put(position, MessageRecord.headerBytes(payload));
+                    headerSizes.add(position, payload);
                 }
                 case JournalRecordType.CHUNK -> chunks.onChunk(position, payload);
                 case JournalRecordType.INDEX_BLOCK ->
@@ -243,8 +242,7 @@ public final class JournalReplayer implements JournalReplayVisitor {
         public void published(CommitRecord.Publish publish) {
             duplicateIds.restore(publish.duplicateId());
             int portion = BrokerJournal.portion(publish.payloadBytes(), publish.queueIds().length);
-            // 0 if the body precedes the checkpoint and the commit follows it.
-            int headerBytes = (int) Math.max(0, bodyHeaders.remove(publish.position()));
+            int headerBytes = headerSizes.take(publish, source);
             for (long id : publish.queueIds()) {
                 if (queues.get(id) instanceof RecoveredQueue queue) {
                     queue.messages().onPublished(

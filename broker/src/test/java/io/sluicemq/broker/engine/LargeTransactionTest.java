@@ -146,6 +146,23 @@ class LargeTransactionTest {
         assertNoRecords();
     }
 
+    @Test
+    void shouldCountTheHeadersOfRecoveredMessagesThatPrecedeTheCheckpoint() {
+        begin(new Setup(2).withMemory(BUDGET));
+        for (int i = 0; i < COUNT; i++) {
+            client.does(() -> transaction
+                    .publish(new Message(TestBroker.TestFormat.INSTANCE, "", "a", List.of(), new byte[500],
+                            new byte[6000], true, 0, Message.NO_TTL, null)));
+        }
+        broker.checkpoint();
+        commit().result();
+        long usedBytes = broker.queue("a").account().usedBytes();
+
+        broker = broker.crashAndReopen();
+
+        assertThat(broker.queue("a").account().usedBytes()).isEqualTo(usedBytes);
+    }
+
     /** The bodies precede the checkpoint and the commit follows it, so the snapshot and the replay both have them. */
     @Test
     void shouldRecoverMessagesOnceIfTheyAreCommittedDuringACheckpoint() {
