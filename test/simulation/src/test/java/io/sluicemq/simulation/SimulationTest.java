@@ -75,6 +75,13 @@ class SimulationTest {
         shouldRespectGroupsFiltersAndBrowsers(3101);
     }
 
+    /** With these seeds, a shrinking share of memory congests the dead letters of a queue with a length limit. */
+    @Test
+    void shouldPublishACongestionThatDefersEvictions() {
+        run(5_000_205, true);
+        run(5_000_086, true, true, true);
+    }
+
     /** Uses the seeds whose profiles have the least memory and the largest messages. */
     @Test
     void shouldPageOutUnacknowledgedMessagesAndDeadLetters() {

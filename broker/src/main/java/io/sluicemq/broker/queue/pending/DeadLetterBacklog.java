@@ -93,9 +93,21 @@ public final class DeadLetterBacklog {
     }
 
     /** Returns whether dead letters arise faster than they leave. A full address has its own, longer limit. */
-    boolean isCongested() {
+    private boolean isCongested() {
         return !waiting.isEmpty() && (waiting.size() >= maxLength() || memoryBytes > queue.memory().maxResidentBytes())
                 && !awaitsAddress();
+    }
+
+    /**
+     * Returns whether evictions must wait, and if so makes the dead letters of other queues wait too. A share of memory
+     * that has shrunk can congest the backlog without any change of its own.
+     */
+    boolean checkCongestion() {
+        if (!isCongested()) {
+            return false;
+        }
+        publishCongestion();
+        return true;
     }
 
     /** Runs a task once, as soon as other queues no longer see this one as congested. */

@@ -345,6 +345,7 @@ public final class DequeueHandler {
         if (queue.kind().disposal() == QueueKind.Disposal.ENQUEUE && deadLetterBacklog.awaitsAddress()) {
             return queue.deadLetters().blockedDeadLetters() + deadLetterBacklog.size() >= deadLetterBacklog.maxLength();
         }
-        return deadLetterBacklog.isCongested() || queue.options().deadLettersAtLeastOnce() && isDeadLetterBacklogFull();
+        return deadLetterBacklog.checkCongestion()
+                || queue.options().deadLettersAtLeastOnce() && isDeadLetterBacklogFull();
     }
 }
