@@ -9,7 +9,8 @@ import java.util.List;
  * @param sources one per distinct selector, sorted; empty without demand
  * @param freeCredit the number of messages that the consumers could take now
  * @param consumed the number of messages dispatched to them since the watch began
- * @param ready the ready messages, without those that all consumers have examined and not matched
+ * @param ready the ready messages, without those that all consumers have examined and not matched. While a
+ *     consumer with a selector waits for a message, those that only another link would take do not count either.
  * @param upstreams the number of watches with {@link QueueWatchSpec.Detail#CAPACITY} that see demand
  */
 public record QueueDemand(

@@ -127,6 +127,21 @@ class LinkDemandTest {
     }
 
     @Test
+    void shouldIgnoreTheBacklogOfAnotherLinkWhileAConsumerWithASelectorWaits() {
+        client.declares("q", Map.of());
+        RecordingWatch watch = new RecordingWatch("a", 2, Detail.CAPACITY);
+        link("c", 2, 0, "c");
+        List.of("blue", "blue").forEach(this::publish);
+        assertThat(watch.demand().ready()).isEqualTo(2);
+
+        select("red", false);
+        assertThat(watch.demand().ready()).isZero();
+
+        publish("red");
+        assertThat(watch.demand().ready()).isEqualTo(2);
+    }
+
+    @Test
     void shouldCountAGetAsAConsumerForFiveSeconds() {
         client.declares("q", Map.of());
         RecordingWatch watch = new RecordingWatch("b", 1, Detail.CAPACITY);

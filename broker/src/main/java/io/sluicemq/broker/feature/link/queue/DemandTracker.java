@@ -185,6 +185,8 @@ public final class DemandTracker {
         boolean polled = gets.isActive();
         long free = polled || drains.isActive() ? 1 : 0;
         long candidates = polled ? queue.ready().size() : 0;
+        long forwardable = 0;
+        boolean selectorWaits = false;
         Map<String, DemandSource> sources = new TreeMap<>();
         if (polled) {
             sources.put(DemandSource.ALL, DemandSource.LOCAL);
@@ -193,8 +195,15 @@ public final class DemandTracker {
             if (!isDemand(consumer, watch) || !queue.consumers().isEligible(consumer)) {
                 continue;
             }
-            free += consumer.freeCredit(lastMessageBytes);
-            candidates = Math.max(candidates, unexamined(consumer));
+            long credit = consumer.freeCredit(lastMessageBytes);
+            long backlog = unexamined(consumer);
+            free += credit;
+            if (consumer.forwards()) {
+                forwardable = Math.max(forwardable, backlog);
+            } else {
+                candidates = Math.max(candidates, backlog);
+            }
+            selectorWaits |= credit > 0 && backlog == 0 && consumer.spec().filter() != null;
             for (DemandSource source : sourcesOf(consumer)) {
                 if (source.mayReach(watch.spec.peerNode(), watch.spec.maxHops())) {
                     sources.merge(source.selector(), source, DemandSource::nearer);
@@ -205,8 +214,9 @@ public final class DemandTracker {
             // A selector matters only if it reaches further than the demand for all messages.
             sources.values().removeIf(each -> !each.takesAll() && each.via().size() >= all.via().size());
         }
-        return new QueueDemand(queue.durable(), List.copyOf(sources.values()), free, watch.consumed, candidates,
-                upstreams);
+        // Otherwise each broker of a ring could wait for the next one to take its backlog, while all consumers are idle.
+        long ready = selectorWaits ? candidates : Math.max(candidates, forwardable);
+        return new QueueDemand(queue.durable(), List.copyOf(sources.values()), free, watch.consumed, ready, upstreams);
     }
 
     /** Returns an upper bound of the ready messages that match a consumer and whose group it may receive. */
