@@ -49,7 +49,7 @@ public final class DeadLetterPublisher {
     private static final ConnectionIdentity DELAYED_EXCHANGE = ConnectionIdentity.named("the delayed exchange");
 
     /** An admitted message waiting for journal capacity. */
-    private record PendingJournalWrite(DeadLetterRequest request, RoutingResult route) {}
+    private record PendingJournalWrite(DeadLetterRequest request, RoutingResult route, int chargedBytes) {}
 
     private final RoutingView host;
     private final LoopStorage storage;
@@ -260,8 +260,10 @@ public final class DeadLetterPublisher {
     }
 
     void awaitJournal(DeadLetterRequest request, RoutingResult route) {
-        pendingWrites.add(new PendingJournalWrite(request, route));
-        memory.charge(request.message().memoryBytes());
+        // A fan-out has charged the message already.
+        int chargedBytes = request.message().isFannedOut() ? 0 : request.message().memoryBytes();
+        pendingWrites.add(new PendingJournalWrite(request, route, chargedBytes));
+        memory.charge(chargedBytes);
     }
 
     public void onJournalCapacity() {
@@ -274,7 +276,7 @@ public final class DeadLetterPublisher {
                 return;
             }
             pendingWrites.poll();
-            memory.release(next.request().message().memoryBytes());
+            memory.release(next.chargedBytes());
         }
         growth.onJournalCapacity();
         for (Queue queue : queues.all().toArray(Queue[]::new)) {

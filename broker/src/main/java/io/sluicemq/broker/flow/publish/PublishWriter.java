@@ -135,8 +135,9 @@ final class PublishWriter {
             @Nullable Completion completion, @Nullable Producer producer) {
         boolean journaled = route.isJournaled(message.durable());
         int memoryBytes = message.memoryBytes();
+        int chargedBytes = message.isFannedOut() ? 0 : memoryBytes; // a fan-out has charged the message already
         beginStep(completion);
-        memory.charge(memoryBytes);
+        memory.charge(chargedBytes);
         session.input().adjust(memoryBytes);
         storage.journalBackpressure().awaitCapacity(() -> {
             RoutingResult current = route.plus(session.host().lateSubscribers(message, routed));
@@ -148,7 +149,7 @@ final class PublishWriter {
             }
             current.fanOut(message, route.size(), memory);
             enqueue(message, current, tap, position, reserved, completion, producer);
-            memory.release(memoryBytes);
+            memory.release(chargedBytes);
             session.input().adjust(-memoryBytes);
             endStep(completion);
         }, route.queues(), session.admission(), journaled);
