@@ -57,6 +57,12 @@ public interface ProducerOperations {
     void addBufferedBytes(long deltaBytes);
 
     /**
+     * Like {@link #addBufferedBytes}, for bytes that the transport has read and the protocol has not decoded. A read
+     * pause retains them, so they never keep a memory alarm raised on their own.
+     */
+    void addUnreadBytes(long deltaBytes);
+
+    /**
      * Starts credit-based flow control for a producer's publishes to an exchange and routing key. Every publish by the
      * producer spends one message of credit, regardless of its destination.
      *

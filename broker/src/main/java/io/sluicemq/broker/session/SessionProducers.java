@@ -489,6 +489,11 @@ public final class SessionProducers
         flow.addBufferedBytes(deltaBytes);
     }
 
+    @Override
+    public void addUnreadBytes(long deltaBytes) {
+        flow.addUnreadBytes(deltaBytes);
+    }
+
     /** Publishes an authorized message; {@code multicast} is the account of its topic or exchange, or null. */
     public void publishRouted(
             Message message,
@@ -518,6 +523,7 @@ public final class SessionProducers
     /** Releases the buffered bytes and drops what is blocked. */
     void close() {
         addBufferedBytes(-flow.alarm().bufferedBytes());
+        addUnreadBytes(-flow.unreadBytes());
         abortBlockedPublishes();
         flow.close();
         if (requests != null) {

@@ -98,14 +98,14 @@ public final class SessionRegistry {
         for (ServerSession session : sessions) {
             SessionProducers producers = session.producers();
             usage.accept(session.holder(),
-                    producers.flow().alarm().bufferedBytes() + producers.transactions().memoryBytes());
+                    producers.flow().unprocessedBytes() + producers.transactions().memoryBytes());
         }
     }
 
     private void addMemoryHolders(LargestHolders largest) {
         for (ServerSession session : sessions) {
             largest.add(
-                    session.virtualHost(), session.producers().flow().alarm().bufferedBytes(),
+                    session.virtualHost(), session.producers().flow().unprocessedBytes(),
                     () -> "connection " + session.label(), () -> "incomplete or blocked input");
             addTransactions(largest, session, session.producers().transactions().memoryBytes());
         }

@@ -15,6 +15,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Supplier;
+import java.util.stream.IntStream;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -116,6 +117,48 @@ class AlarmIsolationTest {
         assertThat(isBlocked(bystander)).isTrue();
         producer.does(() -> producer.client.producers().addBufferedBytes(-BUDGET / 4));
         assertThat(isBlocked(bystander)).isFalse();
+    }
+
+    /** The alarm pauses these connections, so they cannot release their input until it has cleared. */
+    @Test
+    void shouldClearTheAlarmWhenOnlyUnreadInputRemains() {
+        List<TestClient> paused = IntStream.range(0, 24).mapToObj(i -> broker.connect(i % 2)).toList();
+        long idleBytes = broker.messageBytes();
+        producer.does(() -> broker.engine.context(0).memory().adjust(BUDGET * 6L / 10));
+        paused.forEach(each -> each.does(() -> each.client.producers().addUnreadBytes(BUDGET / 16)));
+        assertThat(paused).allMatch(AlarmIsolationTest::isBlocked);
+        assertThat(broker.engine.context(0).memory().holders().stopsCycles()).isTrue();
+
+        producer.does(() -> broker.engine.context(0).memory().adjust(-BUDGET * 6L / 10));
+
+        assertThat(paused).noneMatch(AlarmIsolationTest::isBlocked);
+        assertThat(holders()).isEmpty();
+        paused.forEach(TestClient::closes);
+        assertThat(broker.messageBytes()).isEqualTo(idleBytes);
+    }
+
+    @Test
+    void shouldLeaveMostOfTheReserveFreeOfJournalReads() {
+        assertThat(broker.engine.context(1).memory().maxJournalReadBytes()).isEqualTo(BUDGET / 2 / 8);
+
+        producer.does(() -> producer.client.producers().addBufferedBytes(BUDGET * 85L / 100));
+
+        assertThat(broker.engine.context(1).memory().maxJournalReadBytes()).isEqualTo(BUDGET / 2 / 32);
+    }
+
+    @Test
+    void shouldChargeAFanOutOnceWhileItWaitsForTheJournal() {
+        producer.binds("amq.fanout", "q");
+        producer.binds("amq.fanout", "own");
+        Supplier<Message> large = () -> persistent("amq.fanout", "", "x".repeat(10_000));
+        broker.pauseDisk();
+        IntStream.range(0, 30).forEach(_ -> producer.publishes(large.get()));
+        assertThat(broker.engine.context(0).storage().journalBackpressure().hasWaitingWrites()).isTrue();
+        long before = broker.messageBytes();
+
+        producer.publishes(large.get());
+
+        assertThat(broker.messageBytes() - before).isEqualTo(large.get().memoryBytes());
     }
 
     private List<String> holders() {

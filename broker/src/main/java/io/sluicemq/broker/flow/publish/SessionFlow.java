@@ -90,6 +90,7 @@ public final class SessionFlow implements ConnectionPermit.Session, InputBudget.
     private final SessionAlarmState alarm;
     private final PublishSpool spool;
     private final PublishHandler publisher;
+    private long unreadBytes;
 
     public SessionFlow(Owner owner, SessionSpec spec, ConnectionIdentity client, Shared shared) {
         RoutingView host = owner.host();
@@ -301,6 +302,22 @@ public final class SessionFlow implements ConnectionPermit.Session, InputBudget.
         alarm.addBufferedBytes(deltaBytes);
         input.adjust(deltaBytes);
         memory.adjust(deltaBytes);
+    }
+
+    /** Adjusts the bytes that the transport has read and the protocol has not decoded. */
+    public void addUnreadBytes(long deltaBytes) {
+        unreadBytes += deltaBytes;
+        input.adjust(deltaBytes);
+        memory.adjustUnread(deltaBytes);
+    }
+
+    public long unreadBytes() {
+        return unreadBytes;
+    }
+
+    /** Returns the sum of the buffered and the unread bytes. */
+    public long unprocessedBytes() {
+        return alarm.bufferedBytes() + unreadBytes;
     }
 
     @Override

@@ -34,6 +34,7 @@ public final class LoopMemoryTracker {
     private boolean adjustScheduled;
     private long deferredBytes;
     private long parkedBytes;
+    private long unreadBytes;
     private Runnable usageListener = () -> {};
     private long unreportedBytes;
     private long unreportedLargeBytes;
@@ -70,7 +71,7 @@ public final class LoopMemoryTracker {
 
     /** Returns how much memory this loop's journal reads may reserve. */
     public long maxJournalReadBytes() {
-        return budget.perLoop(budget.limits().journalReadBytes());
+        return budget.perLoop(budget.limits().journalReadBytes(low));
     }
 
     public MemoryHolderTracker holders() {
@@ -173,7 +174,7 @@ public final class LoopMemoryTracker {
     }
 
     private void report() {
-        long inputBytes = input.usedBytes() - reportedInputBytes;
+        long inputBytes = input.usedBytes() - unchargedInputBytes() - reportedInputBytes;
         if (unreportedBytes != 0 || unreportedLargeBytes != 0 || inputBytes != 0) {
             long bytes = unreportedBytes;
             long largeBytes = unreportedLargeBytes;
@@ -182,6 +183,17 @@ public final class LoopMemoryTracker {
             reportedInputBytes += inputBytes;
             budget.changed(loop, bytes, largeBytes, inputBytes);
         }
+    }
+
+    /** Adjusts the unread input, which is charged up to this loop's part of {@link MessageMemoryLimits#unreadBytes}. */
+    public void adjustUnread(long deltaBytes) {
+        long unchargedBefore = unchargedInputBytes();
+        unreadBytes += deltaBytes;
+        adjust(deltaBytes - (unchargedInputBytes() - unchargedBefore));
+    }
+
+    private long unchargedInputBytes() {
+        return Math.max(0, unreadBytes - budget.perLoop(budget.limits().unreadBytes()));
     }
 
     /** Records a change in the memory of parked publishes, which the caller also charges. */

@@ -72,14 +72,26 @@ public record MessageMemoryLimits(long budgetBytes) {
         return budgetBytes / 8;
     }
 
+    /**
+     * The most unread input that counts as message memory. A pause for the alarm retains such input, which must therefore
+     * not keep the alarm raised. The budget for socket buffers bounds the rest.
+     */
+    long unreadBytes() {
+        return budgetBytes / 2;
+    }
+
     /** The ceiling of one connection's input: twice the {@link InputBudget#limitBytes} of the broker's only connection. */
     public long inputCeilingBytes() {
         return 2 * InputBudget.limitBytes(true, bufferedInputBytes());
     }
 
-    /** Concurrent journal reads. A larger read runs alone in its lane. */
-    long journalReadBytes() {
-        return budgetBytes / 8;
+    /**
+     * Concurrent journal reads. A larger read runs alone in its lane.
+     *
+     * @param low whether usage exceeds {@link #alarmBytes}, so that reads take from the reserve of the other holders
+     */
+    long journalReadBytes(boolean low) {
+        return budgetBytes / (low ? 32 : 8);
     }
 
     /** The chunks that have been read ahead of consumers. */

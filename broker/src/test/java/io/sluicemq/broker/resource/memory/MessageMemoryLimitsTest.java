@@ -31,7 +31,7 @@ class MessageMemoryLimitsTest {
     @Test
     void shouldKeepTheWorkingSetBelowTheEndOfTheAlarm() {
         MessageMemoryLimits limits = limits();
-        assertThat(limits.residentBytes() + limits.bufferedInputBytes() + limits.journalReadBytes()
+        assertThat(limits.residentBytes() + limits.bufferedInputBytes() + limits.journalReadBytes(false)
                 + limits.residentTransactionBytes()).isLessThan(limits.resumeBytes());
     }
 

@@ -500,6 +500,9 @@ final class StubBrokerSession
     public void addBufferedBytes(long deltaBytes) {}
 
     @Override
+    public void addUnreadBytes(long deltaBytes) {}
+
+    @Override
     public boolean isResourceAlarmActive() {
         return full.values().stream().anyMatch(BlockedReason::isAlarm);
     }

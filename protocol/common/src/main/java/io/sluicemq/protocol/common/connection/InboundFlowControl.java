@@ -38,6 +38,7 @@ public final class InboundFlowControl {
     private long uploadedBytes;
     private int readBytes = ProtocolEngine.READ_BYTES;
     private long reportedBytes;
+    private long reportedUnreadBytes;
 
     InboundFlowControl(ProtocolConnection connection, ReadPauseTracker pauses) {
         this.connection = connection;
@@ -137,7 +138,13 @@ public final class InboundFlowControl {
 
     /** Reports the buffered bytes and the end of the batch. */
     void onBatchProcessed() {
-        long delta = queuedBytes + partialBytes + unreadBytes - reportedBytes;
+        // The unread bytes come first, so that those which have been decoded since do not count twice.
+        long unreadDelta = unreadBytes - reportedUnreadBytes;
+        if (unreadDelta != 0 && connection.hasSession()) {
+            reportedUnreadBytes += unreadDelta;
+            connection.session().producers().addUnreadBytes(unreadDelta);
+        }
+        long delta = queuedBytes + partialBytes - reportedBytes;
         if (delta != 0 && connection.hasSession()) {
             reportedBytes += delta; // first: the report may clear an alarm, which re-enters this method
             connection.session().producers().addBufferedBytes(delta);
