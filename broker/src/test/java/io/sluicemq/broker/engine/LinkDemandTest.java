@@ -142,6 +142,19 @@ class LinkDemandTest {
     }
 
     @Test
+    void shouldAlwaysCountTheBacklogOfAShovel() {
+        client.declares("q", Map.of());
+        RecordingWatch watch = new RecordingWatch("a", 1, Detail.CAPACITY);
+        new TestLinkConsumer(
+                client, new LinkConsumerSpec("q", "c", "c", List.of(DemandSource.LOCAL), 1, null, 1000, false), 0);
+        select("red", false);
+
+        publish("blue");
+
+        assertThat(watch.demand().ready()).isEqualTo(1);
+    }
+
+    @Test
     void shouldCountAGetAsAConsumerForFiveSeconds() {
         client.declares("q", Map.of());
         RecordingWatch watch = new RecordingWatch("b", 1, Detail.CAPACITY);

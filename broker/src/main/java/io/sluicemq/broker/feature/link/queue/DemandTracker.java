@@ -177,6 +177,11 @@ public final class DemandTracker {
         return List.of(filter == null ? DemandSource.LOCAL : new DemandSource(filter.text(), List.of()));
     }
 
+    /** A shovel forwards too, but counts as a local consumer. */
+    private static boolean isRemote(QueueConsumer consumer) {
+        return consumer.forwards() && !sourcesOf(consumer).contains(DemandSource.LOCAL);
+    }
+
     private boolean hasDemand(WatchState watch) {
         return gets.isActive() || queue.consumers().all().stream().anyMatch(consumer -> isDemand(consumer, watch));
     }
@@ -198,7 +203,7 @@ public final class DemandTracker {
             long credit = consumer.freeCredit(lastMessageBytes);
             long backlog = unexamined(consumer);
             free += credit;
-            if (consumer.forwards()) {
+            if (isRemote(consumer)) {
                 forwardable = Math.max(forwardable, backlog);
             } else {
                 candidates = Math.max(candidates, backlog);
