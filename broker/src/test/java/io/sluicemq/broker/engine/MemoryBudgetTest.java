@@ -108,6 +108,19 @@ class MemoryBudgetTest {
         }
     }
 
+    @Test
+    void shouldRaiseTheAlarmWhileTheFirstLoopIsBusyAndClearItIfThatLoopSeesNoExcess() {
+        TestClient first = broker.connect(0);
+        first.does(() -> first.client.producers().addBufferedBytes(500_000));
+
+        client.loop.run(() -> client.client.producers().addBufferedBytes(500_000));
+        assertThat(broker.engine.context(1).alarms().hasMemoryAlarm()).isTrue();
+
+        first.does(() -> first.client.producers().addBufferedBytes(-500_000));
+        assertThat(broker.engine.context(1).alarms().hasMemoryAlarm()).isFalse();
+        assertThat(broker.engine.context(1).memory().isLow()).isFalse();
+    }
+
     private Optional<ResourceAlarmView> resourceAlarm() {
         CompletableFuture<Optional<ResourceAlarmView>> found = broker.engine.context(0).alarms().query();
         broker.loops.runAll();

@@ -181,7 +181,7 @@ public final class LoopMemoryTracker {
             unreportedBytes = 0;
             unreportedLargeBytes = 0;
             reportedInputBytes += inputBytes;
-            budget.changed(loop, bytes, largeBytes, inputBytes);
+            budget.changed(this, bytes, largeBytes, inputBytes);
         }
     }
 

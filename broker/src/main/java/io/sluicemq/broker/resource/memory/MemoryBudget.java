@@ -27,7 +27,8 @@ import org.slf4j.LoggerFactory;
 
 /**
  * Tracks broker-wide message memory against the budget. Owned by the first loop; the others report their changes, so
- * the total lags by at most 64 KiB per loop.
+ * the total lags by at most 64 KiB per loop. A loop whose report exceeds the threshold applies the alarm at once, because
+ * the first loop may be busy.
  *
  * <p>Loops are notified at half the budget and at {@value MessageMemoryLimits#ALARM_PERCENT}%, where queues page out. The alarm is raised
  * at the same threshold, but excludes {@linkplain #LARGE_BYTES large} messages (up to the overshoot): one message may
@@ -66,8 +67,9 @@ public final class MemoryBudget {
     /** Contains the {@link MemorySamples} of all loops. */
     private final ResourceLedger sampled = new ResourceLedger(Resource.MESSAGE_MEMORY, 0);
 
-    /** Equals {@link #usedBytes}, for other threads. */
+    /** Like {@link #usedBytes} and {@link #largeBytes}, for other threads, and with the reports in flight. */
     private final ConcurrentCounter publishedBytes = new ConcurrentCounter();
+    private final ConcurrentCounter publishedLargeBytes = new ConcurrentCounter();
 
     private final Loop home;
     private final List<LoopMemoryTracker> loops = new ArrayList<>();
@@ -152,14 +154,28 @@ public final class MemoryBudget {
         return bytes > LARGE_BYTES ? bytes : 0;
     }
 
-    /** Reports a change in usage from the caller's loop, {@code here}. */
-    void changed(Loop here, long delta, long largeDelta, long inputDelta) {
+    /** Reports a change in usage. Call on the loop of {@code source}. */
+    void changed(LoopMemoryTracker source, long delta, long largeDelta, long inputDelta) {
+        Loop here = source.loop();
+        publishedLargeBytes.add(largeDelta);
+        publishedBytes.add(delta);
         here.send(home, () -> add(delta, largeDelta, inputDelta));
+        if (here != home && delta > 0 && !source.alarms().hasMemoryAlarm()) {
+            long countedBytes = countedBytes(publishedBytes.sum(), publishedLargeBytes.sum());
+            if (countedBytes > limits.alarmBytes()) {
+                // The first loop may receive a release before this report, and would then see no change to announce.
+                here.send(home, () -> notifyLoop(source));
+                source.onPressureChanged(true, true, reserveSteps(countedBytes), false);
+            }
+        }
+    }
+
+    private long countedBytes(long used, long large) {
+        return used - Math.min(large, limits.overshootBytes());
     }
 
     private void add(long delta, long largeDelta, long inputDelta) {
         usedBytes += delta;
-        publishedBytes.add(delta);
         largeBytes += largeDelta;
         inputBytes += inputDelta;
         if (tight != usedBytes > limits.tightBytes()) {
@@ -174,9 +190,9 @@ public final class MemoryBudget {
         boolean stoppedCycles = stopsCycles;
         int previousSteps = freeSteps;
         low = usedBytes > (wasLow ? limits.resumeBytes() : limits.alarmBytes());
-        long countedBytes = usedBytes - Math.min(largeBytes, limits.overshootBytes());
+        long countedBytes = countedBytes(usedBytes, largeBytes);
         blocking = countedBytes > (wasBlocking ? limits.resumeBytes() : limits.alarmBytes());
-        freeSteps = blocking ? freeSteps(budgetBytes - countedBytes) : RESERVE_STEPS;
+        freeSteps = blocking ? freeSteps(countedBytes) : RESERVE_STEPS;
         stopsCycles = freeSteps <= RESERVE_STEPS / 2 && usedBytes - inputBytes > limits.tightBytes();
         if (wasLow || low) {
             unsent().startReads();
@@ -195,12 +211,16 @@ public final class MemoryBudget {
             }
         }
         // Last, because resumed producers re-enter this method.
-        notifyLoops();
+        loops.forEach(this::notifyLoop);
     }
 
-    private int freeSteps(long freeBytes) {
+    private int reserveSteps(long countedBytes) {
         long reserveBytes = budgetBytes - limits.alarmBytes();
-        int steps = Math.clamp(Math.ceilDiv(freeBytes * RESERVE_STEPS, reserveBytes), 0, RESERVE_STEPS);
+        return Math.clamp(Math.ceilDiv((budgetBytes - countedBytes) * RESERVE_STEPS, reserveBytes), 0, RESERVE_STEPS);
+    }
+
+    private int freeSteps(long countedBytes) {
+        int steps = reserveSteps(countedBytes);
         return freeSteps == 0 && steps == 1 ? 0 : steps; // hysteresis
     }
 
@@ -261,15 +281,13 @@ public final class MemoryBudget {
                 TimeUnit.NANOSECONDS.toMillis(home.nanoTime() - blockingSinceNanos));
     }
 
-    private void notifyLoops() {
-        for (LoopMemoryTracker memory : loops) {
-            // Read the state for each loop: producers resumed on this loop may already have changed it again.
-            boolean nowLow = low;
-            boolean nowBlocking = blocking;
-            int nowFreeSteps = freeSteps;
-            boolean nowStopsCycles = stopsCycles;
-            home.send(memory.loop(), () -> memory.onPressureChanged(nowLow, nowBlocking, nowFreeSteps, nowStopsCycles));
-        }
+    /** Reads the state for each loop, because producers resumed on this loop may already have changed it again. */
+    private void notifyLoop(LoopMemoryTracker memory) {
+        boolean nowLow = low;
+        boolean nowBlocking = blocking;
+        int nowFreeSteps = freeSteps;
+        boolean nowStopsCycles = stopsCycles;
+        home.send(memory.loop(), () -> memory.onPressureChanged(nowLow, nowBlocking, nowFreeSteps, nowStopsCycles));
     }
 
     /** Makes every loop re-evaluate which of its sessions are blocked; {@code here} is the caller's loop. */

@@ -14,7 +14,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 
-/** One loop's view of the memory and disk alarms. Every loop receives the same updates. Owned by that loop. */
+/** One loop's view of the memory and disk alarms. The views of all loops converge. Owned by that loop. */
 @LoopOwned
 public final class ResourceAlarmMonitor {
 
