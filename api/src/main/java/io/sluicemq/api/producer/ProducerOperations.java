@@ -58,7 +58,7 @@ public interface ProducerOperations {
 
     /**
      * Like {@link #addBufferedBytes}, for bytes that the transport has read and the protocol has not decoded. A read
-     * pause retains them, so they never keep a memory alarm raised on their own.
+     * pause retains them, so they count for at most half of message memory and cannot sustain an alarm alone.
      */
     void addUnreadBytes(long deltaBytes);
 

@@ -219,7 +219,8 @@ public final class DemandTracker {
             // A selector matters only if it reaches further than the demand for all messages.
             sources.values().removeIf(each -> !each.takesAll() && each.via().size() >= all.via().size());
         }
-        // Otherwise each broker of a ring could wait for the next one to take its backlog, while all consumers are idle.
+        // If the backlog for remote consumers always counted, each broker of a ring could wait for the next one to take
+        // it, while all consumers are idle.
         long ready = selectorWaits ? candidates : Math.max(candidates, forwardable);
         return new QueueDemand(queue.durable(), List.copyOf(sources.values()), free, watch.consumed, ready, upstreams);
     }
