@@ -7,6 +7,9 @@ import java.util.PriorityQueue;
  * Shares an event loop among clients that cause expensive computation. After each slice of such work, the loop serves
  * its sockets and other tasks. Waiting work runs in fair-queuing order: cheap work overtakes, and none starves.
  *
+ * <p>The costs are estimates for compiled code on an idle processor. Work that takes much longer, as it does before the
+ * JIT has compiled it, is charged for its time, so that a slice still ends after a few milliseconds.
+ *
  * <p>Invariant: while work waits, {@link #runSlice} is scheduled or running.
  */
 @LoopOwned
@@ -18,12 +21,23 @@ public final class WorkScheduler {
     /** In bytes examined, which takes about a millisecond. */
     private static final long SLICE = 1 << 20;
 
+    /** Work is charged for its time if a slice of it would take more than about 4 ms. */
+    private static final long NANOS_PER_COST = 4;
+
+    /** A longer delay is a pause of the process or the loading of classes, which smaller slices would not shorten. */
+    private static final long MAX_SLOWDOWN = 32;
+
+    /** All waiting clients repay the time of a turn, so a pause during a large turn must not count in full. */
+    private static final long MAX_EXCESS_DEBT = 4 * SLICE;
+
     private record Turn(long finishTime, long sequence, long cost, Runnable task) {}
 
     private final Loop loop;
     private final PriorityQueue<Turn> waiting =
             new PriorityQueue<>(Comparator.comparingLong(Turn::finishTime).thenComparingLong(Turn::sequence));
     private long used;
+    /** What the time of this iteration's work has added to its estimates. It delays no work of a later iteration. */
+    private long excess;
     /** The work that each waiting client would have received from an ideally shared loop. */
     private long virtualTime;
 
@@ -36,13 +50,33 @@ public final class WorkScheduler {
 
     /** Charges work to the current slice. Returns false if that is exhausted; the caller must then {@link #defer}. */
     public boolean tryCharge(long cost) {
-        if (used >= SLICE) {
+        if (used + excess >= SLICE) {
             return false;
         }
         used += cost;
         // Rounded down, the time would stop while many cheap turns wait, and they would overtake others for ever.
         virtualTime += Math.ceilDiv(cost, waiting.size() + 1);
         return true;
+    }
+
+    /**
+     * Charges the current slice for work that has just ended, if it has taken longer than its estimate allows.
+     *
+     * @param startNanos the {@link Loop#nanoTime} at which the work began
+     * @param estimate the cost that the caller has charged or deferred for the work
+     * @return the cost beyond the estimate, or 0
+     */
+    public long chargeExcessTime(long startNanos, long estimate) {
+        long cost = excessCost(startNanos, estimate);
+        if (cost > 0 && excess == 0) {
+            loop.atIterationEnd(() -> excess = 0);
+        }
+        excess += cost;
+        return cost;
+    }
+
+    private long excessCost(long startNanos, long estimate) {
+        return Math.clamp((loop.nanoTime() - startNanos) / NANOS_PER_COST - estimate, 0, MAX_SLOWDOWN * estimate);
     }
 
     /** Charges the cost to a later slice, and runs the task in it. */
@@ -61,9 +95,17 @@ public final class WorkScheduler {
     private void runSlice() {
         // Work beyond one slice is repaid by iterations without any, in which other clients complete their requests.
         used = Math.max(0, used - SLICE);
+        excess = 0;
         try {
-            while (!waiting.isEmpty() && tryCharge(waiting.element().cost)) {
+            while (!waiting.isEmpty()) {
+                long usedBefore = used;
+                if (!tryCharge(waiting.element().cost)) {
+                    break;
+                }
+                long startNanos = loop.nanoTime();
                 waiting.remove().task.run();
+                used += Math.min(excessCost(startNanos, used - usedBefore), MAX_EXCESS_DEBT);
+                excess = 0; // the task's time includes whatever it has charged itself
             }
         } finally {
             scheduled = false;

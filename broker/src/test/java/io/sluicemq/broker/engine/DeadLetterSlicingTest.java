@@ -10,12 +10,16 @@ import io.sluicemq.api.topology.TopologyOperations.BindingSpec;
 import io.sluicemq.broker.engine.TestBroker.TestClient;
 import io.sluicemq.broker.routing.BindingFilter;
 import io.sluicemq.broker.routing.matching.SlicedEvaluation;
+import io.sluicemq.testkit.ManualLoopGroup;
 import java.util.Map;
+import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
+import java.util.concurrent.atomic.AtomicReference;
+import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** The routing work in one iteration of a loop must not grow with the number of queues that hold dead letters. */
+/** The routing work in one iteration of a loop must stay short, however many queues hold dead letters. */
 class DeadLetterSlicingTest {
 
     private static final int QUEUES = 60;
@@ -31,6 +35,48 @@ class DeadLetterSlicingTest {
         public long cost(MessageProperties properties) {
             return SlicedEvaluation.MAX_IMMEDIATE_COST / 2;
         }
+    }
+
+    /** Its estimate is correct for compiled code. */
+    private record SlowFilter(String text, Runnable onEvaluation) implements MessageFilter {
+        @Override
+        public boolean matches(Message message) {
+            onEvaluation.run();
+            return true;
+        }
+
+        @Override
+        public long cost(MessageProperties properties) {
+            return 100;
+        }
+    }
+
+    @Test
+    void shouldRouteFewerDeadLettersInAnIterationIfTheyTakeLongerThanEstimated() {
+        int messages = 300;
+        AtomicInteger evaluations = new AtomicInteger();
+        AtomicReference<ManualLoopGroup> loops = new AtomicReference<>();
+        JournaledTestBroker broker = JournaledTestBroker
+                .open(new JournaledTestBroker.Setup(1).withFilters(text -> new SlowFilter(text, () -> {
+                    evaluations.incrementAndGet();
+                    loops.get().passTime(TimeUnit.MICROSECONDS.toNanos(200));
+                })));
+        loops.set(broker.loops);
+        TestClient client = broker.connect(0);
+        client.declaresDurable("target", Map.of());
+        holdDeadLetters(client, "source", messages);
+        BindingSpec binding = new BindingSpec("amq.fanout", "target", false, "", Map.of(BindingFilter.SELECTOR, "any"));
+
+        client.<Void>asksLater(reply -> client.client.topology().bind(binding, reply));
+
+        for (int i = 0; i < 10 * messages; i++) {
+            int before = evaluations.get();
+            broker.loops.get(0).runIteration();
+            broker.workers.runAll();
+            assertThat(evaluations.get() - before).as("evaluations in iteration %d", i).isLessThanOrEqualTo(45);
+        }
+        broker.settle();
+        assertThat(client.depth("target")).isEqualTo(messages);
     }
 
     @ParameterizedTest

@@ -86,6 +86,9 @@ final class DeadLetterRouter {
     private final Set<AddressWaits> routeDependentWaits = new LinkedHashSet<>(0);
     private final LogRateLimiter logLimiter = new LogRateLimiter(TimeUnit.SECONDS.toNanos(10));
 
+    /** The sum of all estimates. */
+    private long totalWork;
+
     DeadLetterRouter(
             RoutingView host, LoopTasks tasks, LoopMemoryTracker memory, LoopMetrics metrics, IntConsumer routeWatchers,
             BiPredicate<QueueSpec, String> createOnDemand, GrowthAdmission growth, DueMessages dueMessages,
@@ -136,6 +139,16 @@ final class DeadLetterRouter {
 
     /** Routes a dead letter, and then submits, drops or holds it. */
     void publish(SourceMessage source) {
+        long startNanos = tasks.loop().nanoTime();
+        long workBefore = totalWork;
+        routeOrDrop(source);
+        long excess = tasks.matching().chargeExcessTime(startNanos, totalWork - workBefore);
+        if (excess > 0) {
+            yielding.computeIfPresent(source.queue(), (_, work) -> work + excess);
+        }
+    }
+
+    private void routeOrDrop(SourceMessage source) {
         Queue queue = source.queue();
         Message message = source.message();
         DeadLetterEvent.Reason reason = source.reason();
@@ -401,6 +414,7 @@ final class DeadLetterRouter {
     }
 
     private void chargeWork(Queue source, long work) {
+        totalWork += work;
         if (work == 0 || tasks.matching().tryCharge(work)) {
             return;
         }
