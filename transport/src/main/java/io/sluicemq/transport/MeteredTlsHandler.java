@@ -21,16 +21,25 @@ import org.jspecify.annotations.Nullable;
  */
 final class MeteredTlsHandler extends SslHandler {
     /** The content type (RFC 5246 §6.2.1). After the handshake, TLS 1.3 never shows it. */
-    private static final int HANDSHAKE_RECORD = 22;
+    static final int HANDSHAKE_RECORD = 22;
+
+    static final String RENEGOTIATION = "renegotiation is not supported";
+    static final String LARGE_CONTROL_RECORD = "a record without application data is too large";
 
     /** More than a handshake needs. A peer that reads has at most one unsent response. */
     static final int MAX_UNSENT_RECORDS = 32;
 
-    /** For records that cannot wait for a turn, because they precede the login or the socket is gone. */
+    /** For records that cannot wait for a turn, because they precede the login. */
     static final int MAX_UNSCHEDULED_CONTROL_RECORDS = 32;
 
+    /**
+     * More than a login needs. Netty reads all input of a closed socket at once, which the {@link HandshakeInputHandler}
+     * cannot hold, so further records take turns even before the login.
+     */
+    private static final int MAX_UNSCHEDULED_RECORDS = 64;
+
     /** The JDK would process thousands of key updates in one record without a pause. */
-    private static final int MAX_CONTROL_RECORD_BYTES = 1024;
+    static final int MAX_CONTROL_RECORD_BYTES = 1024;
 
     /** Null during the handshake of an outbound connection. */
     private @Nullable NettyConnection connection;
@@ -38,6 +47,7 @@ final class MeteredTlsHandler extends SslHandler {
     private long receivedBytes;
     private int unsentRecords;
     private int unscheduledControlRecords;
+    private long recordsBeforeLogin;
     private boolean decoding;
     private boolean responded;
     private boolean endOfInputHeld;
@@ -84,9 +94,9 @@ final class MeteredTlsHandler extends SslHandler {
     protected void decode(ChannelHandlerContext reading, ByteBuf in, List<Object> out) throws SSLException {
         if (!(connection instanceof NettyConnection owner)) {
             super.decode(reading, in, out);
-        } else if (failed || (socketLost && owner.isClosing())) {
+        } else if (failed || socketLost) {
             in.skipBytes(in.readableBytes());
-        } else if (socketLost || !owner.turns().isWaiting()) {
+        } else if (!owner.turns().isWaiting()) {
             decodeRecord(owner, reading, in, out);
         }
     }
@@ -95,7 +105,7 @@ final class MeteredTlsHandler extends SslHandler {
             throws SSLException {
         boolean established = handshakeFuture().isSuccess();
         int start = in.readerIndex();
-        require(!established || in.getByte(start) != HANDSHAKE_RECORD, "renegotiation is not supported");
+        require(!established || in.getByte(start) != HANDSHAKE_RECORD, RENEGOTIATION);
         long dataBefore = owner.receivedBytes();
         decoding = true;
         try {
@@ -109,14 +119,13 @@ final class MeteredTlsHandler extends SslHandler {
         }
         responded = false;
         int length = in.readerIndex() - start;
-        boolean scheduled = owner.isLoggedIn() && !socketLost;
+        boolean scheduled = owner.isLoggedIn();
         if (established && length > 0 && owner.receivedBytes() == dataBefore && !engine().isInboundDone()) {
-            require(length <= MAX_CONTROL_RECORD_BYTES || engine().getUseClientMode(),
-                    "a record without application data is too large");
+            require(length <= MAX_CONTROL_RECORD_BYTES || engine().getUseClientMode(), LARGE_CONTROL_RECORD);
             require(scheduled || ++unscheduledControlRecords <= MAX_UNSCHEDULED_CONTROL_RECORDS,
                     "too many records without application data");
         }
-        if (scheduled) {
+        if (scheduled || (established && ++recordsBeforeLogin > MAX_UNSCHEDULED_RECORDS)) {
             owner.turns().check();
         }
     }
@@ -162,13 +171,15 @@ final class MeteredTlsHandler extends SslHandler {
     @Override
     public void channelInactive(ChannelHandlerContext inactive) throws Exception {
         socketLost = true;
-        try {
-            if (connection != null && internalBuffer().isReadable()) {
-                channelRead(inactive, Unpooled.EMPTY_BUFFER);
-            }
-        } finally {
+        ByteBuf held = internalBuffer();
+        if (connection == null || connection.isClosing() || failed || !held.isReadable()
+                || !handshakeFuture().isSuccess()) {
             super.channelInactive(inactive);
+            return;
         }
+        connection.adopt(new RemainingTlsRecords(engine(), held.retainedDuplicate()));
+        held.skipBytes(held.readableBytes());
+        inactive.fireChannelInactive(); // the superclass would close the engine
     }
 
     long receivedBytes() {

@@ -22,6 +22,7 @@ import io.sluicemq.api.transport.StagedOutput;
 import io.sluicemq.api.transport.TransportConnection;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
+import io.sluicemq.base.LoopTimeScheduler.Meter;
 import io.sluicemq.base.TaskFailureHandler;
 import io.sluicemq.base.resource.Holder;
 import java.io.IOException;
@@ -30,6 +31,7 @@ import java.util.List;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 import java.util.function.Supplier;
+import javax.net.ssl.SSLException;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -67,6 +69,7 @@ final class NettyConnection extends ChannelInboundHandlerAdapter implements Tran
     private @Nullable ConnectionOrigin origin;
     private Loop.Timer timeout = () -> {};
     private @Nullable ProtocolEngine engine;
+    private @Nullable RemainingTlsRecords remainingRecords;
 
     /** The coalescer period in which this connection was last counted. */
     private int period;
@@ -142,7 +145,10 @@ final class NettyConnection extends ChannelInboundHandlerAdapter implements Tran
             header.release();
             return;
         }
-        ByteBuf in = (ByteBuf) message;
+        receive((ByteBuf) message);
+    }
+
+    private void receive(ByteBuf in) {
         connections.read(in.readableBytes());
         receivedBytes += in.readableBytes();
         if (closing) {
@@ -160,9 +166,49 @@ final class NettyConnection extends ChannelInboundHandlerAdapter implements Tran
         }
     }
 
-    /** Returns the input that the TLS handler and the engine retain. */
+    /** Returns the input that TLS and the engine retain. */
     long retainedBytes() {
-        return (tls == null ? 0L : tls.retainedBytes()) + (engine == null ? 0 : engine.retainedBytes());
+        return (tls == null ? 0L : tls.retainedBytes()) + (engine == null ? 0 : engine.retainedBytes())
+                + (remainingRecords == null ? 0 : remainingRecords.retainedBytes());
+    }
+
+    /** Takes over the undecoded input of a lost socket. Call before {@link #onSocketLost}. */
+    void adopt(RemainingTlsRecords records) {
+        remainingRecords = records;
+    }
+
+    /** Decrypts records until the engine pauses or the turn ends. Either leads to another {@link #endInput}. */
+    private void receiveRemainingRecords(RemainingTlsRecords records) {
+        Meter outer = turns.start();
+        try {
+            while (!closing && input.acceptsInput() && records.hasNext()) {
+                ByteBuf data = records.next(channel.alloc());
+                if (data.isReadable()) {
+                    receive(data);
+                } else {
+                    data.release();
+                }
+                turns.check();
+            }
+        } catch (SSLException e) {
+            connections.tlsFailed(name(), e);
+            abort();
+        } catch (RuntimeException | Error e) {
+            fail(e);
+        } finally {
+            turns.stop(outer);
+        }
+        if (!records.hasNext()) {
+            releaseRemainingRecords();
+        }
+        input.trimInput();
+    }
+
+    private void releaseRemainingRecords() {
+        if (remainingRecords != null) {
+            remainingRecords.release();
+            remainingRecords = null;
+        }
     }
 
     boolean isDraining() {
@@ -250,6 +296,9 @@ final class NettyConnection extends ChannelInboundHandlerAdapter implements Tran
 
     /** Handles end of input. The close is deferred until a paused engine has processed the remaining input. */
     void endInput() {
+        if (remainingRecords != null && draining && !closing) {
+            receiveRemainingRecords(remainingRecords);
+        }
         boolean consumed = input.acceptsInput();
         if (draining && !closing) {
             if (consumed) {
@@ -508,6 +557,7 @@ final class NettyConnection extends ChannelInboundHandlerAdapter implements Tran
         closed = true;
         timeout.cancel();
         input.releaseInput();
+        releaseRemainingRecords();
         account.close();
         turns.close();
         connections.unregister(this);

@@ -8,6 +8,7 @@ import static org.awaitility.Awaitility.await;
 import io.netty.buffer.ByteBuf;
 import io.netty.buffer.UnpooledByteBufAllocator;
 import io.sluicemq.api.transport.Protocol;
+import io.sluicemq.api.transport.TransportConnection;
 import io.sluicemq.base.LoopTimeScheduler;
 import io.sluicemq.base.TaskFailureHandler;
 import io.sluicemq.base.resource.Holder;
@@ -24,9 +25,12 @@ import java.net.Socket;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.List;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
+import java.util.concurrent.atomic.AtomicLong;
 import javax.net.ssl.SSLSocket;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeAll;
@@ -53,6 +57,9 @@ class SocketTurnsIT {
     private final NettyLoopGroup loops = new NettyLoopGroup(
             1, SocketIoBackend.preferred(), failures, Duration.ZERO, SocketBudget.unlimited(), allocator);
     private final AtomicInteger frames = new AtomicInteger();
+    private final CompletableFuture<Integer> framesAtEndOfInput = new CompletableFuture<>();
+    private final AtomicLong maxUnprocessedBytes = new AtomicLong();
+    private final AtomicInteger maxFramesPerIteration = new AtomicInteger();
     private final List<Socket> sockets = new ArrayList<>();
     private TcpListener listener;
 
@@ -81,6 +88,46 @@ class SocketTurnsIT {
             held = false;
             batch.writeTo(getOutputStream());
             batch.reset();
+        }
+    }
+
+    /** Like MQTT and STOMP, it processes the input of a lost socket. It is slow enough to need several turns. */
+    private final class DrainingSession extends StubProtocol.FrameSession {
+        private static final long FRAME_NANOS = 100_000;
+
+        private int iterationFrames;
+
+        DrainingSession(TransportConnection wire, boolean loggedIn) {
+            super(wire);
+            if (loggedIn) {
+                wire.authenticated();
+            }
+            wire.out().writeByte('!');
+        }
+
+        @Override
+        protected void frame(ByteBuf frame) {
+            frame.release();
+            long processedBytes = "SLOW".length() + (long) EMPTY_FRAME.length * frames.incrementAndGet();
+            maxUnprocessedBytes.accumulateAndGet(wire.receivedBytes() - processedBytes, Math::max);
+            if (iterationFrames++ == 0) {
+                wire.loop().atIterationEnd(() -> iterationFrames = 0);
+            }
+            maxFramesPerIteration.accumulateAndGet(iterationFrames, Math::max);
+            for (long start = System.nanoTime(); System.nanoTime() - start < FRAME_NANOS;) {
+                Thread.onSpinWait();
+            }
+        }
+
+        @Override
+        public boolean peerClosed() {
+            return true;
+        }
+
+        @Override
+        public void inputEnded() {
+            framesAtEndOfInput.complete(frames.get());
+            wire.close();
         }
     }
 
@@ -118,7 +165,9 @@ class SocketTurnsIT {
                         TlsServerContext.ClientAuth.NONE, TlsServerContext.Version.V1_2, KeyPasswords.NONE)
                 : null;
         listener = TcpListener.open(loops,
-                List.of(counting, new WebSocketProtocol(List.of(counting), List.of(), Duration.ofSeconds(30))),
+                List.of(counting, new StubProtocol("SLOW", wire -> new DrainingSession(wire, true)),
+                        new StubProtocol("ANON", wire -> new DrainingSession(wire, false)),
+                        new WebSocketProtocol(List.of(counting), List.of(), Duration.ofSeconds(30))),
                 ListenerOptions.of("127.0.0.1", 0).withSecurity(tls, ClientPolicy.DEFAULT));
     }
 
@@ -139,7 +188,11 @@ class SocketTurnsIT {
     }
 
     private static void logIn(Socket socket) throws IOException {
-        socket.getOutputStream().write("USER".getBytes(US_ASCII));
+        logIn(socket, "USER");
+    }
+
+    private static void logIn(Socket socket, String protocol) throws IOException {
+        socket.getOutputStream().write(protocol.getBytes(US_ASCII));
         assertThat(socket.getInputStream().read()).isEqualTo('!');
     }
 
@@ -236,6 +289,85 @@ class SocketTurnsIT {
 
         int total = sent;
         await().atMost(Duration.ofMinutes(1)).untilAsserted(() -> assertThat(frames).hasValue(total));
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {"TLSv1.2", "TLSv1.3"})
+    void shouldDecryptTheRecordsOfALostSocketOnlyInTurns(String version) throws Exception {
+        listen(true);
+        BatchingSocket socket = connect();
+        SSLSocket client = secure(socket, version);
+        logIn(client, "SLOW");
+        socket.held = true;
+        writeRecords(client, 600);
+        if (version.equals("TLSv1.3")) {
+            client.startHandshake(); // a key update, which asks for a response
+        }
+        writeRecords(client, 200);
+        socket.batch.write(new byte[] {23, 3, 3, 0, 100, 0}); // a truncated record
+
+        sendAndReset(socket);
+
+        assertThat(framesAtEndOfInput.get()).isEqualTo(800);
+        assertThat(maxUnprocessedBytes).hasValueLessThanOrEqualTo(EMPTY_FRAME.length);
+    }
+
+    @Test
+    void shouldDecryptManyRecordsInTurnsBeforeTheLogin() throws Exception {
+        listen(true);
+        BatchingSocket socket = connect();
+        SSLSocket client = secure(socket, "TLSv1.3");
+        logIn(client, "ANON");
+        socket.held = true;
+        writeRecords(client, 800);
+
+        sendAndReset(socket);
+
+        assertThat(framesAtEndOfInput.get()).isEqualTo(800);
+        assertThat(maxFramesPerIteration).hasValueLessThan(400);
+    }
+
+    @Test
+    void shouldStopAtACorruptRecordOfALostSocket() throws Exception {
+        listen(true);
+        BatchingSocket socket = connect();
+        SSLSocket client = secure(socket, "TLSv1.3");
+        logIn(client, "SLOW");
+        socket.held = true;
+        writeRecords(client, 600);
+        socket.batch.write(Arrays.copyOf(new byte[] {23, 3, 3, 0, 100}, 105));
+        writeRecords(client, 200);
+
+        sendAndReset(socket);
+
+        await().until(() -> listener.counters().open() == 0);
+        assertThat(frames).hasValue(600);
+        assertThat(framesAtEndOfInput).isNotDone();
+    }
+
+    private static void writeRecords(SSLSocket client, int count) throws IOException {
+        for (int i = 0; i < count; i++) {
+            client.getOutputStream().write(EMPTY_FRAME);
+        }
+    }
+
+    /** Holds the loop meanwhile, so that it finds the input and the reset together. The batch must fit into TCP's window. */
+    private void sendAndReset(BatchingSocket socket) throws Exception {
+        CompletableFuture<Void> held = new CompletableFuture<>();
+        CompletableFuture<Void> released = new CompletableFuture<>();
+        loops.loop(0).execute(() -> {
+            held.complete(null);
+            released.join();
+        });
+        try {
+            held.get();
+            socket.setTcpNoDelay(true);
+            socket.send();
+            socket.setSoLinger(true, 0);
+            socket.close();
+        } finally {
+            released.complete(null);
+        }
     }
 
     /** The first byte is that of a pong, or of a continuation that is not final. */
