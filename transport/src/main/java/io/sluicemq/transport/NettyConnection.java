@@ -375,8 +375,9 @@ final class NettyConnection extends ChannelInboundHandlerAdapter implements Tran
     }
 
     @Override
-    public void beforeStaging(StagedOutput layer) {
+    public boolean beforeStaging(StagedOutput layer) {
         output.beforeStaging(layer);
+        return true;
     }
 
     @Override

@@ -7,6 +7,7 @@ import io.sluicemq.base.DeferredLoopWork;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopTimeScheduler;
 import io.sluicemq.base.TaskFailureHandler;
+import io.sluicemq.base.resource.Holder;
 import java.time.Duration;
 import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.TimeUnit;
@@ -33,7 +34,7 @@ final class NettyLoop implements Loop {
     private final DeferredLoopWork iteration;
     private final UnflushedOutput unflushed;
     private final LoopTimeScheduler time = new LoopTimeScheduler(this);
-    private final SocketWorkScheduler handshakes = new SocketWorkScheduler(this, Duration.ofMillis(50));
+    private final SocketWorkScheduler<Holder> handshakes = new SocketWorkScheduler<>(this, Duration.ofMillis(50));
     private boolean ending;
     private long executed;
 
@@ -148,7 +149,7 @@ final class NettyLoop implements Loop {
         return time;
     }
 
-    SocketWorkScheduler handshakes() {
+    SocketWorkScheduler<Holder> handshakes() {
         return handshakes;
     }
 

@@ -53,8 +53,13 @@ final class OutputBuffer {
         return bufferedBytes() >= CHUNK_BYTES;
     }
 
+    /** Returns the bytes that have been taken since {@link #startIteration}, and those that are buffered. */
+    long iterationBytes() {
+        return iterationBytes + bufferedBytes();
+    }
+
     boolean isWithinIterationLimit() {
-        return iterationBytes + bufferedBytes() < MAX_ITERATION_BYTES;
+        return iterationBytes() < MAX_ITERATION_BYTES;
     }
 
     void startIteration() {

@@ -102,6 +102,7 @@ final class SocketOutput {
     boolean isWritable() {
         loop.assertCurrent();
         if (awaitsFlushTurn || !output.isWithinIterationLimit()
+                || (encrypts && output.isFull() && unflushed.limitsEncryption())
                 || channel.bytesBeforeUnwritable() <= output.bufferedBytes()) {
             return false;
         }
@@ -180,11 +181,13 @@ final class SocketOutput {
     }
 
     private ChannelFuture encryptAndFlush(ByteBuf bytes) {
+        long startNanos = loop.nanoTime();
         Meter outer = connection.turns().start();
         try {
             return connection.context().writeAndFlush(bytes);
         } finally {
             connection.turns().stop(outer);
+            unflushed.chargeEncryption(loop.nanoTime() - startNanos);
         }
     }
 
@@ -211,7 +214,8 @@ final class SocketOutput {
 
     private void requestFlushTurn() {
         awaitsFlushTurn = true;
-        unflushed.flushInTurn(account.holder().enclosing(Holder.Kind.USER), flushTurn);
+        unflushed.flushInTurn(account.holder().enclosing(Holder.Kind.USER),
+                output.iterationBytes() + stagedBytes().readableBytes(), encrypts, flushTurn);
     }
 
     private void onFlushTurn() {

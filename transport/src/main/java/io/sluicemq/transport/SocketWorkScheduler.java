@@ -2,7 +2,6 @@ package io.sluicemq.transport;
 
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
-import io.sluicemq.base.resource.Holder;
 import java.time.Duration;
 import java.util.ArrayDeque;
 import java.util.LinkedHashMap;
@@ -13,14 +12,16 @@ import java.util.concurrent.TimeUnit;
 /**
  * Limits the time that one loop spends on one kind of work for many sockets, such as their handshakes. All holders share one
  * quantum for each iteration, because there can be thousands of them. Beyond it, the holders take turns.
+ *
+ * @param <H> identifies a holder by its equality
  */
 @LoopOwned
-final class SocketWorkScheduler {
+final class SocketWorkScheduler<H> {
     private static final long MIN_QUANTUM_NANOS = TimeUnit.MILLISECONDS.toNanos(4);
 
     private final Loop loop;
     private final long maxQuantumNanos;
-    private final SequencedMap<Holder, Queue<Runnable>> waiting = new LinkedHashMap<>();
+    private final SequencedMap<H, Queue<Runnable>> waiting = new LinkedHashMap<>();
     private long remainingNanos = MIN_QUANTUM_NANOS;
     private long lastStepNanos;
 
@@ -30,7 +31,7 @@ final class SocketWorkScheduler {
     }
 
     /** Runs a step now and returns true, or queues it for a later iteration. The step must not throw. */
-    boolean submit(Holder holder, Runnable step) {
+    boolean submit(H holder, Runnable step) {
         if (remainingNanos > 0 && waiting.isEmpty()) {
             run(step);
             return true;

@@ -6,6 +6,7 @@ import io.sluicemq.base.resource.Holder;
 import java.time.Duration;
 import java.util.ArrayDeque;
 import java.util.List;
+import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -19,8 +20,20 @@ final class UnflushedOutput {
     /** So few flushes are not worth measuring. */
     private static final int MAX_UNMETERED_FLUSHES = 32;
 
+    /** Even a few sockets can exceed this, because TLS is 50 times slower until the JIT has compiled it. */
+    private static final long MAX_ENCRYPTION_NANOS = TimeUnit.MILLISECONDS.toNanos(8);
+
+    /** Less time may remain from earlier iterations, which saves them a hook. */
+    private static final long MIN_RESET_NANOS = TimeUnit.MILLISECONDS.toNanos(1);
+
+    private static final int MAX_SMALL_FLUSH_BYTES = 4096;
+
+    /** A user's small flushes take their own turns, so that a response does not wait for hundreds of busy subscribers. */
+    private record Lane(Holder user, boolean small) {}
+
+    private final Loop loop;
     private final long maxBytes;
-    private final SocketWorkScheduler turns;
+    private final SocketWorkScheduler<Lane> turns;
     /** The connections whose flush is scheduled, oldest first. */
     private final ArrayDeque<SocketOutput> pending = new ArrayDeque<>();
 
@@ -28,9 +41,11 @@ final class UnflushedOutput {
     private @Nullable SocketOutput current;
     private long bytes;
     private boolean sending;
+    private long encryptionNanos;
 
     UnflushedOutput(Loop loop, long maxBytes) {
-        this.turns = new SocketWorkScheduler(loop, Duration.ofMillis(8));
+        this.loop = loop;
+        this.turns = new SocketWorkScheduler<>(loop, Duration.ofMillis(8));
         this.maxBytes = maxBytes;
     }
 
@@ -38,12 +53,28 @@ final class UnflushedOutput {
         pending.addLast(connection);
     }
 
-    /** Runs a scheduled flush now, or in a later iteration. */
-    void flushInTurn(Holder holder, Runnable flush) {
-        if (pending.size() <= MAX_UNMETERED_FLUSHES) {
+    void chargeEncryption(long nanos) {
+        if (encryptionNanos < MIN_RESET_NANOS && encryptionNanos + nanos >= MIN_RESET_NANOS) {
+            loop.atIterationEnd(() -> encryptionNanos = 0);
+        }
+        encryptionNanos += nanos;
+    }
+
+    /** Returns whether the rest of this iteration may encrypt output only in {@linkplain #flushInTurn turns}. */
+    boolean limitsEncryption() {
+        return encryptionNanos > MAX_ENCRYPTION_NANOS;
+    }
+
+    /**
+     * Runs a scheduled flush now, or in a later iteration.
+     *
+     * @param outputBytes the connection's output since the start of its previous flush
+     */
+    void flushInTurn(Holder user, long outputBytes, boolean encrypts, Runnable flush) {
+        if (pending.size() <= MAX_UNMETERED_FLUSHES && !(encrypts && limitsEncryption())) {
             flush.run();
         } else {
-            turns.submit(holder, flush);
+            turns.submit(new Lane(user, outputBytes <= MAX_SMALL_FLUSH_BYTES), flush);
         }
     }
 

@@ -12,7 +12,7 @@ import org.junit.jupiter.api.Test;
 
 class SocketWorkSchedulerTest {
     private final ManualLoop loop = ManualLoop.single();
-    private final SocketWorkScheduler scheduler = new SocketWorkScheduler(loop, Duration.ofMillis(50));
+    private final SocketWorkScheduler<Holder> scheduler = new SocketWorkScheduler<>(loop, Duration.ofMillis(50));
     private final List<String> steps = new ArrayList<>();
 
     private void submit(String source) {

@@ -76,8 +76,14 @@ public interface TransportConnection {
     /** Charges the buffers of this outbound connection to the holder of the client that it relays. */
     default void relayFor(TransportConnection client) {}
 
-    /** Counts a layer's buffer as pending output. The layer calls this before each write, and may be flushed meanwhile. */
-    default void beforeStaging(StagedOutput layer) {}
+    /**
+     * Counts a layer's buffer as pending output. The layer calls this before each write, and may be flushed meanwhile.
+     *
+     * @return whether the connection flushes the layer with its own output; otherwise the layer must flush itself
+     */
+    default boolean beforeStaging(StagedOutput layer) {
+        return false;
+    }
 
     /** Half-closes the socket once pending output is sent, however long that takes. Input continues. */
     default void endOutput() {

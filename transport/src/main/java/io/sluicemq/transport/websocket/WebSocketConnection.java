@@ -104,10 +104,12 @@ final class WebSocketConnection implements LayeredConnection, StagedOutput {
 
     @Override
     public ByteBuf out() {
-        socket.beforeStaging(this);
+        boolean flushedBySocket = socket.beforeStaging(this);
         if (out == null) {
             out = ByteBufAllocator.DEFAULT.heapBuffer();
-            loop().atIterationEnd(this::flushStaged);
+            if (!flushedBySocket) { // a flush of its own would not wait for the socket's turn
+                loop().atIterationEnd(this::flushStaged);
+            }
         } else if (textFrames || out.readableBytes() >= MESSAGE_BYTES) {
             send(out);
         }
