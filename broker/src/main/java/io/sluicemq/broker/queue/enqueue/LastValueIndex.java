@@ -144,6 +144,12 @@ public class LastValueIndex {
 
     protected void sweep() {
         sweepScheduled = false;
+        if (values instanceof HashMap && queue.ready().size() == 0) {
+            // A purge or deletion removes all messages at once, and their keys can be millions.
+            queue.memory().adjust(-sizeBytes());
+            values = new HashMap<>();
+            return;
+        }
         for (Iterator<Map.Entry<Object, Value>> entries = values.entrySet().iterator(); entries.hasNext();) {
             Map.Entry<Object, Value> entry = entries.next();
             if (!isReady(entry.getValue())) {
