@@ -13,7 +13,10 @@ public record Remedy(Action action, String target, String detail, long amount, S
     /** No action removes a message or a resource. */
     public enum Action {
         START_CONSUMER,
-        /** The amount is the number of further consumers. */
+        /**
+         * The amount is the number of further consumers. If they need the selector of a present consumer, the detail is
+         * its connection.
+         */
         ADD_CONSUMERS,
         /** The detail is the consumer's connection, as for the next four actions. */
         RESTART_CONSUMER,

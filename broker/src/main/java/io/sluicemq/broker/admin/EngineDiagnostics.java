@@ -77,7 +77,8 @@ record EngineDiagnostics(
     }
 
     private static CompletableFuture<List<SharedBlock>> sharedBlocks(VirtualHost host) {
-        List<CapacityAccount> full = host.aggregateAccounts().stream().filter(CapacityAccount::hasWaiters).toList();
+        List<CapacityAccount> full = host.aggregateAccounts().stream()
+                .filter(each -> each.hasWaiters() || each.isAboveResumeThreshold()).toList();
         return BatchedLoopQuery.query(host.home().loop(), full, BatchedLoopQuery.CONNECTIONS,
                 account -> QueueFlow.Block.of(account) instanceof QueueFlow.Block block
                         ? new SharedBlock(block,

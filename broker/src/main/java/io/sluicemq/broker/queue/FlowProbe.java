@@ -69,7 +69,14 @@ final class FlowProbe {
                 head == null ? null : head(head.queuedMessage()), active.size() > 1 ? busyGroup() : null);
         return new QueueFlow(queue.account().virtualHost(), queue.spec(), queue.options(), backlog, recent,
                 states(active), consumers(active), deadLetters(), nextLimit(diskBytes), queue.account().limits(),
-                Block.of(queue.account()));
+                block());
+    }
+
+    /** Unused producer credit can keep the account of an empty queue nearly full. */
+    private @Nullable Block block() {
+        return Block.of(queue.account()) instanceof Block block && (block.waiting() || queue.ready().size() > 0)
+                ? block
+                : null;
     }
 
     private boolean isActive(QueueConsumer consumer) {

@@ -116,14 +116,21 @@ public record QueueFlow(
      * The publishes that wait for one account.
      *
      * @param limit such as {@code max-size-messages 20}; null if a slow consumer blocks them
+     * @param waiting false if the producers have resumed and are filling the account again
      */
-    public record Block(CapacityAccount.Kind kind, String address, @Nullable String limit, Set<String> connections) {
+    public record Block(
+            CapacityAccount.Kind kind, String address, @Nullable String limit, Set<String> connections,
+            boolean waiting) {
 
-        /** Returns null if nothing waits. Call on the account's loop. */
+        /** Returns null if nothing waits or is about to wait again. Call on the account's loop. */
         public static @Nullable Block of(CapacityAccount account) {
-            return account.hasWaiters()
-                    ? new Block(account.kind(), account.name(), account.reachedLimit(), account.gate().tickets()
-                            .stream().map(each -> each.requester().connection()).collect(Collectors.toSet()))
+            boolean waiting = account.hasWaiters();
+            Set<String> connections = waiting
+                    ? account.gate().tickets().stream().map(each -> each.requester().connection())
+                            .collect(Collectors.toSet())
+                    : Set.copyOf(account.gate().refillingConnections());
+            return waiting || !connections.isEmpty()
+                    ? new Block(account.kind(), account.name(), account.bindingLimit(), connections, waiting)
                     : null;
         }
     }

@@ -47,8 +47,11 @@ final class ConsumerRules {
     private final boolean harmful;
     /** Whether publishes wait for the queue, so that its inflow is less than the demand. */
     private final boolean blocked;
+    /** The messages per second that enter the busiest queue whose consumers wait for this one, or 0. */
+    private final double upstreamRate;
 
-    ConsumerRules(QueueFlow queue, boolean harmful, boolean blocked) {
+    ConsumerRules(QueueFlow queue, boolean harmful, boolean blocked, double upstreamRate) {
+        this.upstreamRate = upstreamRate;
         this.queue = queue;
         this.consumers = queue.consumers().listed();
         this.harmful = harmful;
@@ -191,8 +194,7 @@ final class ConsumerRules {
     private @Nullable DiagnosisBuilder largePrefetch(boolean behind) {
         Reader holder = consumers.stream().max(Comparator.comparingLong(Reader::unsettled)).orElseThrow();
         long idle = consumers.stream()
-                .filter(each -> hasCredit(each) && Objects.equals(each.condition(), holder.condition())
-                        && each.unsettled() * MIN_MESSAGES <= holder.unsettled())
+                .filter(each -> Objects.equals(each.condition(), holder.condition()) && isIdleBeside(each, holder))
                 .count();
         if (idle == 0 || holder.rate() < 0 || holder.unsettled() < MIN_MESSAGES || queue.backlog().group() != null) {
             return null;
@@ -226,13 +228,39 @@ final class ConsumerRules {
                     "each consumer takes at most %s at a time, and the broker then waits %.1f ms for it",
                     DiagnosisFormat.messages(prefetch.getMax()), 1000 * inFlight / queue.processedRate()), consumers,
                     Remedies.raisePrefetch(queue, first),
-                    Remedies.addConsumers(queue, blocked, "If the rate stays the same, "));
+                    Remedies.addConsumers(queue, blocked, upstreamRate, "If the rate stays the same, "));
+        } else if (slowSelection() instanceof DiagnosisBuilder found) {
+            return found;
         }
         return new DiagnosisBuilder(IncidentCause.TOO_FEW_CONSUMERS,
                 CountFormat.format(queue.consumers().count(), "consumer")
                         + (queue.consumers().count() == 1 ? " processes" : " process") + " only " + rates,
                 consumers,
-                Remedies.addConsumers(queue, blocked, ""));
+                Remedies.addConsumers(queue, blocked, upstreamRate, ""));
+    }
+
+    /** Applies if consumers with another selector are idle, so that more consumers like them would not help. */
+    private @Nullable DiagnosisBuilder slowSelection() {
+        Reader busiest = consumers.stream().max(Comparator.comparingLong(Reader::unsettled)).orElseThrow();
+        List<Reader> alike =
+                consumers.stream().filter(each -> Objects.equals(each.condition(), busiest.condition())).toList();
+        long idle = consumers.stream().filter(each -> !alike.contains(each) && isIdleBeside(each, busiest)).count();
+        if (idle == 0 || busiest.rate() <= 0 || busiest.unsettled() == 0
+                || consumers.size() < queue.consumers().count()) {
+            return null;
+        }
+        double rate = alike.stream().mapToDouble(each -> Math.max(0, each.rate())).sum();
+        String selection = busiest.condition() == null ? "no selector" : "the condition " + busiest.condition();
+        return new DiagnosisBuilder(IncidentCause.TOO_FEW_CONSUMERS,
+                CountFormat.format(alike.size(), "consumer") + " with " + selection
+                        + (alike.size() == 1 ? " processes" : " process") + " only " + DiagnosisFormat.rate(rate)
+                        + ", while " + CountFormat.format(idle, "other consumer") + (idle == 1 ? " is" : " are")
+                        + " idle; the busiest is " + busiest.label(),
+                alike, Remedies.addConsumersLike(queue, busiest, alike.size(), rate, blocked, selection));
+    }
+
+    private static boolean isIdleBeside(Reader consumer, Reader busy) {
+        return hasCredit(consumer) && consumer.unsettled() * MIN_MESSAGES <= busy.unsettled();
     }
 
     /** Returns null unless a reader of the stream hangs, falls behind or is overtaken by the retention. */

@@ -272,7 +272,8 @@ final class HostDiagnosis {
     private DiagnosisBuilder withBlocks(QueueFlow queue, DiagnosisBuilder found) {
         if (graph.blockOf(queue) instanceof Block block) {
             found.shows(Symptom.BLOCKED,
-                    "publishes wait for " + Objects.requireNonNullElse(block.limit(), "the slow consumer")
+                    (block.waiting() ? "publishes wait for " : "publishes have recently waited for ")
+                            + Objects.requireNonNullElse(block.limit(), "the slow consumer")
                             + (block.kind() == CapacityAccount.Kind.QUEUE
                                     ? ""
                                     : " of " + block.kind().label() + " " + block.address()));
@@ -318,8 +319,12 @@ final class HostDiagnosis {
 
     /** Returns null if the queue's messages wait by design, or its consumers keep up. */
     private @Nullable DiagnosisBuilder whyWaiting(QueueFlow queue, FailureRules failures, boolean harmful) {
+        List<QueueFlow> upstream = dependents.getOrDefault(queue.name(), List.of());
+        // The inflow of a queue says nothing about the rate of its dead letters.
+        double upstreamRate = upstream.stream().filter(each -> !each.deadLetters().blocked())
+                .mapToDouble(QueueFlow::inRate).max().orElse(0);
         ConsumerRules rules =
-                new ConsumerRules(queue, harmful, graph.blockOf(queue) != null || dependents.containsKey(queue.name()));
+                new ConsumerRules(queue, harmful, graph.blockOf(queue) != null || !upstream.isEmpty(), upstreamRate);
         Purpose purpose = graph.purposeOf(queue);
         Set<String> links = blockedLinks.get(queue.name());
         if (purpose == Purpose.STREAM) {

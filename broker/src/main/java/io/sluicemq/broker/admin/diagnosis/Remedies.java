@@ -74,16 +74,38 @@ final class Remedies {
                         : "Start a consumer of " + queue.name() + ", and find out why the last one left.");
     }
 
-    static Remedy addConsumers(QueueFlow queue, boolean blocked, String condition) {
-        int present = Math.max(1, queue.consumers().count());
-        double growth = queue.processedRate() == 0 ? 2 : demand(queue) / queue.processedRate();
-        long more = Math.max(1, (long) Math.ceil(present * (Math.max(growth, blocked ? BLOCKED_GROWTH : 1) - 1)));
+    /** @param upstreamRate the messages per second that an earlier stage would pass on if it were not blocked */
+    static Remedy addConsumers(QueueFlow queue, boolean blocked, double upstreamRate, String condition) {
+        double demand = Math.max(demand(queue), HEADROOM * upstreamRate);
+        double growth = queue.processedRate() == 0 ? 2 : demand / queue.processedRate();
+        long more = furtherConsumers(Math.max(1, queue.consumers().count()), growth, blocked);
         return step(Action.ADD_CONSUMERS, queue, "", more, condition + (condition.isEmpty() ? "Add " : "add ")
-                + "about " + CountFormat.format(more, "consumer")
-                + " of the same speed, or make the present ones faster."
+                + "about " + CountFormat.format(more, "consumer") + ofTheSameSpeed(blocked));
+    }
+
+    /**
+     * Adds consumers for the messages that the consumers with other selectors leave.
+     *
+     * @param present the consumers with the model's selector, which together process {@code rate} messages per second
+     */
+    static Remedy addConsumersLike(
+            QueueFlow queue, Reader model, int present, double rate, boolean blocked, String selection) {
+        double others = Math.max(0, queue.processedRate() - rate);
+        long more = furtherConsumers(present, (demand(queue) - HEADROOM * others) / rate, blocked);
+        return step(Action.ADD_CONSUMERS, queue, model.connection(), more,
+                "Add about " + CountFormat.format(more, "consumer") + " with " + selection + " and"
+                        + ofTheSameSpeed(blocked));
+    }
+
+    private static long furtherConsumers(int present, double growth, boolean blocked) {
+        return Math.max(1, (long) Math.ceil(present * (Math.max(growth, blocked ? BLOCKED_GROWTH : 1) - 1)));
+    }
+
+    private static String ofTheSameSpeed(boolean blocked) {
+        return " of the same speed, or make the present ones faster."
                 + (blocked
                         ? " Blocked producers may have more to send, so repeat this until they no longer wait."
-                        : ""));
+                        : "");
     }
 
     /** Advises no restart that would delete the queue with its messages. */

@@ -35,6 +35,10 @@ public final class BlockedProducerGate {
     private static final Logger LOG = LoggerFactory.getLogger(BlockedProducerGate.class);
     private static final long LOG_INTERVAL_NANOS = TimeUnit.SECONDS.toNanos(30);
 
+    /** The diagnosis looks back as far for its rates. */
+    private static final long RECENT_NANOS = TimeUnit.SECONDS.toNanos(30);
+    private static final int MAX_RECENT_CONNECTIONS = 8;
+
     /** Observes a gate, on the gate's loop. */
     public interface Listener {
         Listener NONE = new Listener() {};
@@ -61,6 +65,10 @@ public final class BlockedProducerGate {
     private boolean serving;
     /** Whether the current blocking period has been logged. */
     private boolean logged;
+
+    /** The first few connections that were waiting when producers last resumed, at {@link #resumedNanos}. */
+    private List<String> resumed = List.of();
+    private long resumedNanos;
 
     private long sinceNanos;
     private boolean logScheduled;
@@ -188,6 +196,15 @@ public final class BlockedProducerGate {
         return all;
     }
 
+    /**
+     * Returns a few connections that have recently resumed and are filling the account again. Producers that are faster
+     * than the consumers wait only for a part of each such cycle.
+     */
+    public List<String> refillingConnections() {
+        home.assertCurrent();
+        return home.nanoTime() - resumedNanos < RECENT_NANOS && account.isAboveResumeThreshold() ? resumed : List.of();
+    }
+
     /** Returns the number of messages in the deferral queues that wait with these requests. */
     public static long deferredMessages(List<CapacityRequest> tickets) {
         return tickets.stream()
@@ -290,6 +307,11 @@ public final class BlockedProducerGate {
                 }
                 awaitingResume = true;
                 return;
+            }
+            if (awaitingResume && !next.internal()) {
+                resumed = producers.stream().limit(MAX_RECENT_CONNECTIONS).map(each -> each.requester().connection())
+                        .toList();
+                resumedNanos = home.nanoTime();
             }
             awaitingResume = false;
             long bytes = next.minBytes();

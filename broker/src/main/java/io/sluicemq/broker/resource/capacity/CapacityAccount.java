@@ -286,7 +286,7 @@ public final class CapacityAccount {
                 && (hasWaiters() || !fits(bytes, 1));
     }
 
-    boolean isAboveResumeThreshold() {
+    public boolean isAboveResumeThreshold() {
         int percent = limits().resumeThresholdPercent();
         return isAbove(usage.usedBytes(), usage.maxBytes(), percent)
                 || isAbove(usage.usedMessages(), usage.maxMessages(), percent);
@@ -476,7 +476,12 @@ public final class CapacityAccount {
 
     /** Describes the limit at which producers wait, or returns null. The usage can be below that limit. */
     public @Nullable String reachedLimit() {
-        return hasWaiters() && slowConsumer() == null ? describeLimit(limits.get()) : null;
+        return hasWaiters() ? bindingLimit() : null;
+    }
+
+    /** Describes the limit at which producers would wait, or returns null if a slow consumer would block them first. */
+    public @Nullable String bindingLimit() {
+        return slowConsumer() == null ? describeLimit(limits.get()) : null;
     }
 
     /** Describes the slow consumer that blocks producers; null if there is none or a base limit is also reached. */

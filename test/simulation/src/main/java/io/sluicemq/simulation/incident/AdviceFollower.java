@@ -142,7 +142,9 @@ final class AdviceFollower {
         switch (remedy.action()) {
             case START_CONSUMER, CONSUME_UNMATCHED -> startConsumer(target);
             case ADD_CONSUMERS -> {
-                ScenarioConsumer model = consumersOf(remedy).getFirst();
+                ScenarioConsumer model = remedy.detail().isEmpty()
+                        ? consumersOf(remedy).getFirst()
+                        : named(remedy).findFirst().orElseThrow();
                 for (int i = 0; i < remedy.amount(); i++) {
                     model.copyTo(startConsumer(target));
                 }

@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.sluicemq.api.diagnosis.IncidentCause;
 import io.sluicemq.api.diagnosis.Symptom;
+import io.sluicemq.broker.settings.AddressFullPolicy;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
@@ -48,6 +49,49 @@ class IncidentScenarioTest {
         s.run(40);
         s.expect("reminders", IncidentCause.NO_CONSUMER);
         assertThat(s.verdict().incidents()).hasSize(1);
+    }
+
+    @Test
+    void shouldKeepItsVerdictWhileResumedProducersFillTheQueueAgain() {
+        s.queue("raw");
+        s.queue("parsed");
+        s.limit("parsed", 200, AddressFullPolicy.BLOCK);
+        s.producer("crawler", "", "raw").rate(15);
+        s.consumer("parser", "raw").rate(12).forwardsTo("", "parsed");
+        s.consumer("indexer", "parsed").rate(6);
+        s.run(80);
+
+        for (int second = 0; second < 30; second++) {
+            s.run(1);
+            s.expect("parsed", IncidentCause.TOO_FEW_CONSUMERS).shows(Symptom.BLOCKED);
+        }
+    }
+
+    @Test
+    void shouldEndABlockedIncidentOnceTheQueueHasDrained() {
+        s.queue("jobs");
+        s.limit("jobs", 100, AddressFullPolicy.BLOCK);
+        s.producer("scheduler", "", "jobs").rate(0).send(150);
+        s.run(5);
+        s.expect("jobs", IncidentCause.NO_CONSUMER).shows(Symptom.BLOCKED);
+
+        s.consumer("worker", "jobs");
+        s.run(2);
+
+        assertThat(s.verdict().incidents()).isEmpty();
+    }
+
+    @Test
+    void shouldAdviseMoreConsumersOnlyForTheSelectorThatIsBehind() {
+        s.queue("claims");
+        s.producer("portal", "", "claims").rate(20);
+        s.consumer("approver", "claims").selects("amount < 1000", id -> id % 4 != 0);
+        s.consumer("scorer", "claims").selects("amount >= 1000", id -> id % 4 == 0).rate(2);
+        s.run(60);
+
+        s.expect("claims", IncidentCause.TOO_FEW_CONSUMERS)
+                .mentions("scorer", "Add about 3 consumers with the condition \"amount >= 1000\"").omits("approver");
+        assertThat(s.followAdvice()).isOne();
     }
 
     @Test
