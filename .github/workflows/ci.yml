@@ -78,7 +78,7 @@ jobs:
           distribution: temurin
           java-version: "25"
       - uses: mamba-org/setup-micromamba@v2
-        if: matrix.stage == 'kubernetes' || matrix.stage == 'differential-wire'
+        if: matrix.stage == 'kubernetes' || matrix.stage == 'differential-wire' || matrix.stage == 'extended'
       - run: .ci/run release --scale 4 --only ${{ matrix.stage }}
       - uses: actions/upload-artifact@v4
         if: always()

@@ -2,23 +2,21 @@ package io.sluicemq.peers;
 
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
-import java.nio.file.Files;
 import java.nio.file.Path;
 
-/** The RabbitMQ that {@code test/run rabbitmq-links} installs. Tests are skipped without it. */
+/** The RabbitMQ of the extended tests, which the first of them installs. */
 final class InstalledRabbitMq {
 
-    private static final Path BIN =
-            Path.of(System.getProperty("user.home"), ".cache", "sluicemq-peers", "rabbitmq-4.2", "bin");
+    private static final Path PREFIX = CondaPackage.RABBITMQ.defaultPrefix();
 
     private InstalledRabbitMq() {}
 
     /** @param protocol see {@link PeerBroker#protocol} */
     static PeerBroker start(String protocol) throws Exception {
-        assumeTrue(Files.exists(BIN), "test/run rabbitmq-links installs RabbitMQ");
+        assumeTrue(CondaPackage.RABBITMQ.install(PREFIX), CondaPackage.RABBITMQ.missingPrerequisite(PREFIX));
         RabbitMqPeer peer = new RabbitMqPeer("classic", protocol);
         try {
-            peer.start(BIN);
+            peer.start(PREFIX.resolve("bin"));
             return peer;
         } catch (Exception e) {
             peer.stop();

@@ -1,8 +1,12 @@
 package io.sluicemq.peers;
 
 import java.io.IOException;
+import java.lang.ProcessBuilder.Redirect;
+import java.nio.channels.FileChannel;
+import java.nio.channels.FileLock;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.nio.file.StandardOpenOption;
 
 /** A broker that the campaigns install from conda-forge. */
 enum CondaPackage {
@@ -23,13 +27,26 @@ enum CondaPackage {
     }
 
     /** Creates the environment unless it exists. Prints the reason and returns false if that fails. */
-    boolean install(Path prefix) throws InterruptedException {
-        try {
-            return Files.exists(prefix) || new ProcessBuilder("micromamba", "create", "-y", "-q", "-p",
-                    prefix.toString(), "-c", "conda-forge", specification).inheritIO().start().waitFor() == 0;
+    synchronized boolean install(Path prefix) throws InterruptedException {
+        // The directory exists before it is complete, and the tests of another process may need it too.
+        Path lockFile = Path.of(System.getProperty("java.io.tmpdir"),
+                "sluicemq-" + System.getProperty("user.name") + "-" + directory + ".lock");
+        try (FileChannel channel = FileChannel.open(lockFile, StandardOpenOption.CREATE, StandardOpenOption.WRITE);
+                FileLock _ = channel.lock()) {
+            return Files.exists(prefix) || create(prefix);
         } catch (IOException e) {
-            System.err.println("Missing prerequisite: micromamba, or " + specification + " in " + prefix);
+            System.err.println(missingPrerequisite(prefix) + ": " + e.getMessage());
             return false;
         }
+    }
+
+    /** In a test, standard input and output belong to the build. */
+    private boolean create(Path prefix) throws IOException, InterruptedException {
+        return new ProcessBuilder("micromamba", "create", "-y", "-q", "-p", prefix.toString(), "-c", "conda-forge",
+                specification).redirectOutput(Redirect.DISCARD).redirectError(Redirect.INHERIT).start().waitFor() == 0;
+    }
+
+    String missingPrerequisite(Path prefix) {
+        return "Missing prerequisite: micromamba, or " + specification + " in " + prefix;
     }
 }
