@@ -72,11 +72,11 @@ final class FlowProbe {
                 block());
     }
 
-    /** Unused producer credit can keep the account of an empty queue nearly full. */
+    /** Unused producer credit can keep the account of an empty queue nearly full, and the disk may block it first. */
     private @Nullable Block block() {
-        return Block.of(queue.account()) instanceof Block block && (block.waiting() || queue.ready().size() > 0)
-                ? block
-                : null;
+        Block block = Block.of(queue.account());
+        boolean refills = queue.ready().size() > 0 && !queue.facade().disk().isLimited();
+        return block != null && (block.waiting() || refills) ? block : null;
     }
 
     private boolean isActive(QueueConsumer consumer) {

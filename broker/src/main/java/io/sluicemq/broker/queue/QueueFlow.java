@@ -86,7 +86,13 @@ public record QueueFlow(
      */
     public record Reader(
             String label, String connection, @Nullable String condition, Demand demand, long unsettled, long prefetch,
-            double rate, long failed, long stalledMillis, long longestPauseMillis, long lag, boolean fallingBehind) {}
+            double rate, long failed, long stalledMillis, long longestPauseMillis, long lag, boolean fallingBehind) {
+
+        /** Only a selector is quoted. */
+        public boolean hasSelector() {
+            return condition != null && condition.startsWith("\"");
+        }
+    }
 
     public enum Demand {
         FREE_CREDIT,
@@ -121,6 +127,11 @@ public record QueueFlow(
     public record Block(
             CapacityAccount.Kind kind, String address, @Nullable String limit, Set<String> connections,
             boolean waiting) {
+
+        /** Returns the other block only if it alone has waiting publishes. */
+        public Block orWaiting(Block other) {
+            return waiting || !other.waiting ? this : other;
+        }
 
         /** Returns null if nothing waits or is about to wait again. Call on the account's loop. */
         public static @Nullable Block of(CapacityAccount account) {

@@ -25,7 +25,7 @@ final class ConsumerRules {
     /** A message that has waited for this long is no part of a burst. */
     static final long OVERDUE_MILLIS = TimeUnit.MINUTES.toMillis(5);
     private static final long INTERVAL_MILLIS = TimeUnit.SECONDS.toMillis(TrafficSample.INTERVAL_SECONDS);
-    private static final long STALL_MILLIS = TimeUnit.MINUTES.toMillis(1);
+    static final long STALL_MILLIS = TimeUnit.MINUTES.toMillis(1);
     /** A consumer that holds a single message may be running a long task. */
     private static final long LONG_STALL_MILLIS = TimeUnit.MINUTES.toMillis(10);
     private static final long READER_STALL_MILLIS = TimeUnit.SECONDS.toMillis(30);
@@ -47,7 +47,7 @@ final class ConsumerRules {
     private final boolean harmful;
     /** Whether publishes wait for the queue, so that its inflow is less than the demand. */
     private final boolean blocked;
-    /** The messages per second that enter the busiest queue whose consumers wait for this one, or 0. */
+    /** The messages per second that the consumers of other queues would send if they were not blocked, or 0. */
     private final double upstreamRate;
 
     ConsumerRules(QueueFlow queue, boolean harmful, boolean blocked, double upstreamRate) {
@@ -244,13 +244,15 @@ final class ConsumerRules {
         Reader busiest = consumers.stream().max(Comparator.comparingLong(Reader::unsettled)).orElseThrow();
         List<Reader> alike =
                 consumers.stream().filter(each -> Objects.equals(each.condition(), busiest.condition())).toList();
-        long idle = consumers.stream().filter(each -> !alike.contains(each) && isIdleBeside(each, busiest)).count();
-        if (idle == 0 || busiest.rate() <= 0 || busiest.unsettled() == 0
+        long idle = consumers.stream()
+                .filter(each -> each.hasSelector() && !alike.contains(each) && isIdleBeside(each, busiest)).count();
+        if (idle == 0 || (busiest.condition() != null && !busiest.hasSelector()) || busiest.rate() <= 0
+                || busiest.unsettled() == 0
                 || consumers.size() < queue.consumers().count()) {
             return null;
         }
         double rate = alike.stream().mapToDouble(each -> Math.max(0, each.rate())).sum();
-        String selection = busiest.condition() == null ? "no selector" : "the condition " + busiest.condition();
+        String selection = busiest.condition() == null ? "no selector" : "the selector " + busiest.condition();
         return new DiagnosisBuilder(IncidentCause.TOO_FEW_CONSUMERS,
                 CountFormat.format(alike.size(), "consumer") + " with " + selection
                         + (alike.size() == 1 ? " processes" : " process") + " only " + DiagnosisFormat.rate(rate)

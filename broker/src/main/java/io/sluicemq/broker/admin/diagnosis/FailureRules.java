@@ -45,10 +45,11 @@ final class FailureRules {
     /** Returns whether the queue accepts no dead letter now. */
     static boolean isFull(QueueFlow target) {
         QueueOptions options = target.options();
-        return target.block() != null || target.is(State.AT_DISK_SHARE) || (options.rejectsOverflow()
-                && (options.maxMessages() == QueueOptions.NONE
-                        ? target.depth() > 0
-                        : target.backlog().ready() >= options.maxMessages()));
+        return (target.block() instanceof QueueFlow.Block block && block.waiting()) || target.is(State.AT_DISK_SHARE)
+                || (options.rejectsOverflow()
+                        && (options.maxMessages() == QueueOptions.NONE
+                                ? target.depth() > 0
+                                : target.backlog().ready() >= options.maxMessages()));
     }
 
     /** Returns the target for whose capacity the queue's dead letters wait, or null. */

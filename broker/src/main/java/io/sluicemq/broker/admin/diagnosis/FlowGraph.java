@@ -139,7 +139,11 @@ final class FlowGraph {
     /** Returns the publishes that wait for the queue's messages to leave, or null. */
     @Nullable
     Block blockOf(QueueFlow queue) {
-        return queue.block() != null ? queue.block() : blocks.get(queue.name());
+        Block shared = blocks.get(queue.name());
+        if (queue.block() instanceof Block own) {
+            return shared == null ? own : own.orWaiting(shared);
+        }
+        return shared != null && (shared.waiting() || !queue.is(QueueFlow.State.AT_DISK_SHARE)) ? shared : null;
     }
 
     List<QueueFlow> expiryTargets(QueueFlow queue) {
@@ -368,7 +372,7 @@ final class FlowGraph {
         for (HostTopology.SharedBlock shared : host.sharedBlocks()) {
             (shared.queues() == null ? queues.keySet() : shared.queues()).stream()
                     .filter(name -> queues.get(name) instanceof QueueFlow queue && holdsCapacity(queue))
-                    .forEach(name -> blocks.putIfAbsent(name, shared.block()));
+                    .forEach(name -> blocks.merge(name, shared.block(), Block::orWaiting));
         }
     }
 

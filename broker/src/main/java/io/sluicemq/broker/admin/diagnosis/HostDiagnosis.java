@@ -49,6 +49,8 @@ final class HostDiagnosis {
     private static final long RECONNECT_MILLIS = TimeUnit.MINUTES.toMillis(1);
     private static final int MAX_CHAIN = 64;
     private static final int MAX_NAMED = 5;
+    /** A stage that has almost stopped says little about the capacity that it needs. */
+    private static final double MAX_SHORTFALL = 8;
 
     private final FlowGraph graph;
     /** Texts such as {@code bridge away blocked}, by queue. */
@@ -180,7 +182,8 @@ final class HostDiagnosis {
         Map<String, QueueFlow> blockedConnections = new HashMap<>();
         Set<Block> shared = Collections.newSetFromMap(new IdentityHashMap<>());
         graph.queues().stream().filter(queue -> graph.blockOf(queue) != null)
-                .sorted(Comparator.comparingLong(queue -> -queue.depth()))
+                .sorted(Comparator.comparing((QueueFlow queue) -> !hasWaiters(queue))
+                        .thenComparingLong(queue -> -queue.depth()))
                 .forEach(queue -> Stream.ofNullable(graph.blockOf(queue)).filter(shared::add)
                         .flatMap(block -> block.connections().stream())
                         .forEach(connection -> blockedConnections.putIfAbsent(connection, queue)));
@@ -209,11 +212,25 @@ final class HostDiagnosis {
         }
         for (Reader consumer : queue.consumers().listed()) {
             if (consumer.unsettled() > 0 && blockedConnections.get(consumer.connection()) instanceof QueueFlow full
-                    && !full.name().equals(queue.name())) {
+                    && !full.name().equals(queue.name())
+                    // A consumer that waits for the queue makes progress whenever the producers resume.
+                    && (hasWaiters(full) || consumer.stalledMillis() < ConsumerRules.STALL_MILLIS)) {
                 return full;
             }
         }
         return null;
+    }
+
+    private boolean hasWaiters(QueueFlow queue) {
+        return graph.blockOf(queue) instanceof Block block && block.waiting();
+    }
+
+    /** Returns by which factor the inflow of a waiting queue exceeds what its consumers pass on, or 1. */
+    private double shortfall(QueueFlow waiting) {
+        double passed = graph.purposeOf(waiting) == Purpose.STREAM
+                ? waiting.consumers().listed().stream().mapToDouble(Reader::rate).min().orElse(0)
+                : waiting.processedRate();
+        return passed <= 0 ? 1 : Math.clamp(waiting.inRate() / passed, 1, MAX_SHORTFALL);
     }
 
     // ---- rules
@@ -320,9 +337,8 @@ final class HostDiagnosis {
     /** Returns null if the queue's messages wait by design, or its consumers keep up. */
     private @Nullable DiagnosisBuilder whyWaiting(QueueFlow queue, FailureRules failures, boolean harmful) {
         List<QueueFlow> upstream = dependents.getOrDefault(queue.name(), List.of());
-        // The inflow of a queue says nothing about the rate of its dead letters.
-        double upstreamRate = upstream.stream().filter(each -> !each.deadLetters().blocked())
-                .mapToDouble(QueueFlow::inRate).max().orElse(0);
+        // An earlier stage may filter or aggregate, so only the ratio of its rates applies to this queue.
+        double upstreamRate = queue.inRate() * upstream.stream().mapToDouble(this::shortfall).max().orElse(0);
         ConsumerRules rules =
                 new ConsumerRules(queue, harmful, graph.blockOf(queue) != null || !upstream.isEmpty(), upstreamRate);
         Purpose purpose = graph.purposeOf(queue);

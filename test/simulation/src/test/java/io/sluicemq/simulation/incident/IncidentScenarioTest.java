@@ -68,6 +68,20 @@ class IncidentScenarioTest {
     }
 
     @Test
+    void shouldSizeItsAdviceForTheDemandOfABlockedStage() {
+        s.queue("raw");
+        s.queue("parsed");
+        s.limit("parsed", 20, AddressFullPolicy.BLOCK);
+        s.producer("crawler", "", "raw").rate(18);
+        s.consumer("parser", "raw").forwardsTo("", "parsed");
+        s.consumer("indexer", "parsed").prefetch(1).rate(3);
+        s.run(60);
+
+        s.expect("parsed", IncidentCause.TOO_FEW_CONSUMERS);
+        assertThat(s.followAdvice()).isOne();
+    }
+
+    @Test
     void shouldEndABlockedIncidentOnceTheQueueHasDrained() {
         s.queue("jobs");
         s.limit("jobs", 100, AddressFullPolicy.BLOCK);
@@ -90,7 +104,7 @@ class IncidentScenarioTest {
         s.run(60);
 
         s.expect("claims", IncidentCause.TOO_FEW_CONSUMERS)
-                .mentions("scorer", "Add about 3 consumers with the condition \"amount >= 1000\"").omits("approver");
+                .mentions("scorer", "Add about 3 consumers with the selector \"amount >= 1000\"").omits("approver");
         assertThat(s.followAdvice()).isOne();
     }
 
