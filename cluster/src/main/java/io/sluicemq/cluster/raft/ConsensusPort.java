@@ -3,15 +3,19 @@ package io.sluicemq.cluster.raft;
 import io.sluicemq.cluster.net.NodeNetwork;
 import io.sluicemq.cluster.net.PendingHandshakes;
 import java.io.IOException;
+import java.net.BindException;
 import java.net.InetSocketAddress;
 import java.net.SocketAddress;
+import java.net.StandardSocketOptions;
 import java.nio.channels.SelectableChannel;
+import java.nio.channels.SocketChannel;
 import java.time.Duration;
 import java.util.EnumSet;
 import java.util.HashMap;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.locks.LockSupport;
 import org.apache.ratis.grpc.server.GrpcServices;
 import org.apache.ratis.thirdparty.com.google.common.base.Throwables;
 import org.apache.ratis.thirdparty.io.grpc.Attributes;
@@ -32,6 +36,7 @@ import org.apache.ratis.util.ExitUtils;
 /** Configures the gRPC server, which by itself accepts any number of connections and calls. */
 final class ConsensusPort extends ServerTransportFilter implements GrpcServices.Customizer, AutoCloseable {
     private static final int MAX_CALLS_PER_CONNECTION = 16;
+    private static final long PROBE_INTERVAL_NANOS = TimeUnit.MILLISECONDS.toNanos(1);
 
     static {
         GrpcLogHandler.install();
@@ -54,8 +59,8 @@ final class ConsensusPort extends ServerTransportFilter implements GrpcServices.
 
     private final EventLoopGroup loop;
 
-    /** Completes when the operating system has released the port of the latest listener. */
-    private volatile CompletableFuture<Void> released = CompletableFuture.completedFuture(null);
+    /** Completes when this process has closed the latest listener, with whether that was bound. */
+    private volatile CompletableFuture<Boolean> released = CompletableFuture.completedFuture(false);
 
     ConsensusPort(InetSocketAddress address, Duration timeout, ServerInterceptor interceptor) {
         this.address = address;
@@ -77,13 +82,14 @@ final class ConsensusPort extends ServerTransportFilter implements GrpcServices.
     }
 
     private ServerChannel newListener() {
-        var closed = new CompletableFuture<Void>();
+        var closed = new CompletableFuture<Boolean>();
         released = closed;
         var listener = new NioServerSocketChannel() {
             @Override
             protected void doClose() throws Exception {
+                boolean bound = isActive();
                 super.doClose();
-                completeWhenDeregistered(javaChannel(), closed);
+                runWhenDeregistered(javaChannel(), () -> closed.complete(bound));
             }
         };
         listener.pipeline().addLast(new ChannelInboundHandlerAdapter() {
@@ -97,17 +103,32 @@ final class ConsensusPort extends ServerTransportFilter implements GrpcServices.
     }
 
     /** The JDK closes a registered socket only in its selector's next poll, and has no event for that. */
-    private void completeWhenDeregistered(SelectableChannel socket, CompletableFuture<Void> closed) {
+    private void runWhenDeregistered(SelectableChannel socket, Runnable task) {
         if (socket.isRegistered() && !loop.isShuttingDown()) {
-            loop.schedule(() -> completeWhenDeregistered(socket, closed), 0, TimeUnit.NANOSECONDS);
+            loop.schedule(() -> runWhenDeregistered(socket, task), 0, TimeUnit.NANOSECONDS);
         } else {
-            closed.complete(null);
+            task.run();
         }
     }
 
     /** Call after closing the gRPC server, which returns before the port can be bound again. */
     void awaitReleased() {
-        released.completeOnTimeout(null, timeout.toMillis(), TimeUnit.MILLISECONDS).join();
+        long deadline = System.nanoTime() + timeout.toNanos();
+        boolean bound = released.completeOnTimeout(false, timeout.toMillis(), TimeUnit.MILLISECONDS).join();
+        // A child process that any thread is starting holds a copy of the socket for a moment, and no event reports its end.
+        while (bound && isInUse() && deadline - System.nanoTime() > 0) {
+            LockSupport.parkNanos(PROBE_INTERVAL_NANOS);
+        }
+    }
+
+    /** The probe does not listen, so a copy of it in a child process does not occupy the port. */
+    private boolean isInUse() {
+        try (SocketChannel probe = SocketChannel.open()) {
+            probe.setOption(StandardSocketOptions.SO_REUSEADDR, true).bind(address);
+            return false;
+        } catch (IOException e) {
+            return e instanceof BindException; // the listener's own bind reports any other error
+        }
     }
 
     private void onAccepted(Channel connection) {

@@ -8,6 +8,8 @@ import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.time.Duration;
 import java.util.EnumSet;
+import java.util.concurrent.FutureTask;
+import java.util.concurrent.atomic.AtomicBoolean;
 import org.apache.ratis.grpc.server.GrpcServices;
 import org.apache.ratis.thirdparty.io.grpc.Metadata;
 import org.apache.ratis.thirdparty.io.grpc.Server;
@@ -17,7 +19,9 @@ import org.apache.ratis.thirdparty.io.grpc.ServerInterceptor;
 import org.apache.ratis.thirdparty.io.grpc.netty.NettyServerBuilder;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.parallel.Isolated;
 
+@Isolated("its child processes would keep the closed sockets of other tests open")
 class ConsensusPortRebindTest {
 
     private static final ServerInterceptor NO_CHECKS = new ServerInterceptor() {
@@ -32,6 +36,30 @@ class ConsensusPortRebindTest {
     @Test
     @Tag("full")
     void shouldBindAgainOnceThePortIsReleased() throws Exception {
+        rebindRepeatedly();
+    }
+
+    /** A child process inherits the listening socket, and closes it only before it runs its program. */
+    @Test
+    @Tag("full")
+    void shouldBindAgainWhileTheJvmStartsProcesses() throws Exception {
+        var stopping = new AtomicBoolean();
+        var processes = new FutureTask<Void>(() -> {
+            while (!stopping.get()) {
+                new ProcessBuilder("true").start().waitFor();
+            }
+            return null;
+        });
+        Thread.ofPlatform().start(processes);
+        try {
+            rebindRepeatedly();
+        } finally {
+            stopping.set(true);
+            processes.get();
+        }
+    }
+
+    private static void rebindRepeatedly() throws Exception {
         var address = new InetSocketAddress(InetAddress.getLoopbackAddress(), FreePorts.next());
         try (var port = new ConsensusPort(address, Duration.ofMinutes(1), NO_CHECKS)) {
             for (int i = 0; i < 200; i++) {
