@@ -3,6 +3,7 @@ package io.sluicemq.broker.queue;
 import io.sluicemq.api.diagnosis.QueueDiagnosis;
 import io.sluicemq.api.message.DeadLetterEvent;
 import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
+import io.sluicemq.base.ImmutableCopy;
 import io.sluicemq.broker.observe.metrics.FailureLog;
 import io.sluicemq.broker.resource.capacity.CapacityAccount;
 import io.sluicemq.broker.settings.AddressLimits;
@@ -139,7 +140,7 @@ public record QueueFlow(
             Set<String> connections = waiting
                     ? account.gate().tickets().stream().map(each -> each.requester().connection())
                             .collect(Collectors.toSet())
-                    : Set.copyOf(account.gate().refillingConnections());
+                    : ImmutableCopy.ofSet(account.gate().refillingConnections());
             return waiting || !connections.isEmpty()
                     ? new Block(account.kind(), account.name(), account.bindingLimit(), connections, waiting)
                     : null;
