@@ -37,6 +37,11 @@ class AmqpToolsTest {
         return command;
     }
 
+    /** The tools request no confirms, so another connection can overtake what they have sent. */
+    private static void awaitDepth(InteropFixture lab, String queue, long depth) {
+        await().atMost(Duration.ofSeconds(5)).until(() -> lab.depth(queue) == depth);
+    }
+
     @Test
     @Spec({"0-9-1 queue.declare", "0-9-1 basic.publish", "0-9-1 basic.get", "0-9-1 queue.delete"})
     void shouldDeclarePublishGetAndDelete(InteropFixture lab) throws Exception {
@@ -44,7 +49,9 @@ class AmqpToolsTest {
         assertThat(run(lab, "", "amqp-declare-queue", "--queue=" + queue, "--durable")).isEqualTo(queue + "\n");
         run(lab, "", "amqp-publish", "--routing-key=" + queue, "--persistent", "--content-type=text/plain",
                 "--header=a: b", "--body=hello");
+        awaitDepth(lab, queue, 1);
         run(lab, "one\ntwo\n", "amqp-publish", "--routing-key=" + queue, "--line-buffered");
+        awaitDepth(lab, queue, 3);
         assertThat(run(lab, "", "amqp-get", "--queue=" + queue)).isEqualTo("hello");
         List<GetResponse> left = lab.take(queue);
         assertThat(left).extracting(InteropFixture::text).containsExactly("one\n", "two\n");
@@ -58,6 +65,7 @@ class AmqpToolsTest {
         String queue = lab.queue();
         run(lab, "x".repeat(300_000), "amqp-publish", "--routing-key=" + queue, "--persistent",
                 "--content-type=text/plain", "--content-encoding=utf-8", "--reply-to=there", "--header=a: b");
+        awaitDepth(lab, queue, 1);
         GetResponse got = lab.take(queue).getFirst();
         assertThat(got.getBody()).hasSize(300_000);
         assertThat(got.getProps().getContentType()).isEqualTo("text/plain");
@@ -74,7 +82,7 @@ class AmqpToolsTest {
         lab.send(queue, "1\n", "2\n", "3\n", "4\n");
         String consumed = run(lab, "", "amqp-consume", "--queue=" + queue, "--count=3", "--prefetch-count=1", "cat");
         assertThat(consumed).isEqualTo("1\n2\n3\n");
-        await().atMost(Duration.ofSeconds(5)).until(() -> lab.depth(queue) == 1);
+        awaitDepth(lab, queue, 1);
         assertThat(lab.drain(queue)).containsExactly("4\n");
     }
 
