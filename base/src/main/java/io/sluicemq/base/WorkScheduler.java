@@ -36,7 +36,7 @@ public final class WorkScheduler {
     private final PriorityQueue<Turn> waiting =
             new PriorityQueue<>(Comparator.comparingLong(Turn::finishTime).thenComparingLong(Turn::sequence));
     private long used;
-    /** What the time of this iteration's work has added to its estimates. It delays no work of a later iteration. */
+    /** The measured cost of this iteration's work beyond its estimates. It is reset when the iteration ends. */
     private long excess;
     /** The work that each waiting client would have received from an ideally shared loop. */
     private long virtualTime;
