@@ -4,7 +4,6 @@ import io.sluicemq.api.value.Binary;
 import io.sluicemq.api.value.LongString;
 import io.sluicemq.api.value.Symbol;
 import io.sluicemq.base.CryptoFunctions;
-import io.sluicemq.base.KeyOrder;
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
 import java.util.UUID;
@@ -97,6 +96,10 @@ public record DuplicateId(long scope, long high, long low) implements Comparable
 
     @Override
     public int compareTo(DuplicateId other) {
-        return KeyOrder.compareComponents(this, other);
+        // A last-value queue compares keys for each message, so the reflection of KeyOrder would be too slow.
+        if (scope != other.scope) {
+            return Long.compare(scope, other.scope);
+        }
+        return high != other.high ? Long.compare(high, other.high) : Long.compare(low, other.low);
     }
 }

@@ -18,6 +18,7 @@ import io.sluicemq.broker.engine.TestBroker.RecordingCallback;
 import io.sluicemq.broker.engine.TestBroker.TestClient;
 import io.sluicemq.broker.engine.TestBroker.TestConsumer;
 import io.sluicemq.broker.eventloop.SlicedTask;
+import java.nio.charset.StandardCharsets;
 import java.util.List;
 import java.util.Map;
 import java.util.SplittableRandom;
@@ -36,6 +37,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 class SlicedWorkTest {
 
     private static final int COUNT = 5 * SlicedTask.SLICE;
+    private static final int LAST_VALUE_KEY_BYTES = 128;
     private static final XaId XID = XaId.parse("1-aa-01");
 
     private JournaledTestBroker broker;
@@ -213,6 +215,45 @@ class SlicedWorkTest {
         assertThat(removed.result()).isEqualTo(COUNT);
         assertThat(broker.messageBytes()).isZero();
         assertThat(broker.crashAndReopen().counters().values().get(Counter.READY_MESSAGES)).isZero();
+    }
+
+    private void publishKeys(List<String> keys) {
+        keys.stream().map(key -> key.getBytes(StandardCharsets.UTF_8))
+                .map(key -> new Message(TestBroker.TestFormat.INSTANCE, "", "latest", List.of(), key, key, false, 0,
+                        Message.NO_TTL, null))
+                .forEach(message -> client.client.producers().publish(message, null));
+    }
+
+    /** Returns the number of keys in an emptied last-value queue whose sweep has begun. */
+    private LongSupplier purgeLastValues() {
+        client.declares("latest", Map.of("x-last-value-key", "header"));
+        client.does(() -> publishKeys(texts(COUNT)));
+        var gauges = broker.queue("latest").gauges();
+        client.<Long>asksLater(reply -> client.client.topology().purgeQueue("latest", reply));
+        broker.schedule = new SplittableRandom(1);
+        LongSupplier keys = () -> gauges.memoryBytes() / LAST_VALUE_KEY_BYTES;
+        while (gauges.ready() > 0 || keys.getAsLong() >= COUNT) {
+            assertThat(broker.stepRandomly()).isTrue();
+        }
+        assertThat(keys.getAsLong()).isGreaterThan(COUNT / 2);
+        return keys;
+    }
+
+    @Test
+    void shouldSweepTheKeysOfALastValueQueueInSlices() {
+        LongSupplier keys = purgeLastValues();
+
+        assertSliced(keys, -keys.getAsLong());
+        assertThat(broker.messageBytes()).isZero();
+    }
+
+    @Test
+    void shouldKeepTheKeysThatArePublishedDuringASweep() {
+        purgeLastValues();
+        client.does(() -> publishKeys(texts(100)));
+        client.does(() -> publishKeys(texts(100)));
+
+        assertThat(consume("latest").texts()).isEqualTo(texts(100));
     }
 
     @ParameterizedTest

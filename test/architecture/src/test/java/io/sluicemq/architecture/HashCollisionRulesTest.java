@@ -61,7 +61,6 @@ class HashCollisionRulesTest {
             Map.entry("JournalReadScheduler.waiting", "identities"),
             Map.entry("MessageImportHttpRoutes.uploads", "each key has a random ID"),
             Map.entry("SaltedPasswordCache.known", "a few passwords of the configuration"),
-            Map.entry("LastValueIndex.values", "only DuplicateId, which is comparable"),
             Map.entry("RetainedTopicIndex.charges", "only String"));
 
     /** Their {@code hashCode} returns the identity hash. */

@@ -110,8 +110,7 @@ final class RetainedTopicIndex extends LastValueIndex implements PublisherCharge
     }
 
     @Override
-    protected void sweep() {
-        super.sweep();
+    protected void onSwept() {
         if (!searches.isEmpty()) {
             resume(); // the queue may have been deleted
         }
@@ -221,6 +220,7 @@ final class RetainedTopicIndex extends LastValueIndex implements PublisherCharge
         chargeMessage(topic, -sizeOf(topic));
         releaseTopic(topic);
         sizes.publish(sizes.get().remove(topic));
+        queue.journal().requestDiskSample(); // the last sample may have seen only a part of this sweep
     }
 
     @Override

@@ -6,6 +6,7 @@ import io.sluicemq.api.message.DuplicateId;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.message.RemovalReason;
 import io.sluicemq.base.LoopOwned;
+import io.sluicemq.base.WorkScheduler;
 import io.sluicemq.broker.queue.context.QueueJournal;
 import io.sluicemq.broker.queue.dispatch.Dispatcher;
 import io.sluicemq.broker.queue.entry.QueueEntry;
@@ -15,10 +16,9 @@ import io.sluicemq.broker.queue.pending.QueueState;
 import java.io.IOException;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
-import java.util.HashMap;
-import java.util.Iterator;
 import java.util.List;
 import java.util.Map;
+import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -26,12 +26,14 @@ import org.jspecify.annotations.Nullable;
  * paging and compaction do not affect it, and it is not journaled.
  *
  * <p>A new message in memory is indexed at once. Recovered, requeued and other paged messages are scanned in batches,
- * while dispatch is suspended. The entries of messages that have left are swept once they are the majority.
+ * while dispatch is suspended. The entries of messages that have left are swept in batches once they are the
+ * majority. The index is a tree, because a hash table grows and shrinks in one step and cannot resume a sweep.
  */
 @LoopOwned
 public class LastValueIndex {
     private static final int ENTRY_BYTES = 128;
     private static final int BATCH = 256;
+    private static final int SWEEP_BATCH = 1024;
 
     public record Value(int level, long sequence, long publishedMillis, long location) {
         /** Sequence numbers order only the messages of one priority level. */
@@ -52,17 +54,19 @@ public class LastValueIndex {
     private final Dispatcher dispatcher;
     private final ArrayDeque<Range> unscanned = new ArrayDeque<>(0);
     /** Keys are hashed like duplicate IDs, so that every entry has the same size. */
-    private Map<Object, Value> values;
+    private final TreeMap<Object, Value> values;
     private final QueuePager pager;
     private boolean scanning;
-    private boolean sweepScheduled;
+    /** Whether a sweep is scheduled or in progress. */
+    private boolean sweeping;
+    private boolean changedDuringSweep;
 
     public LastValueIndex(QueueState queue, QueuePager pager, Dispatcher dispatcher) {
-        this(queue, pager, dispatcher, new HashMap<>());
+        this(queue, pager, dispatcher, new TreeMap<>());
     }
 
     /** @param values an empty map, which a subclass may read and remove from */
-    protected LastValueIndex(QueueState queue, QueuePager pager, Dispatcher dispatcher, Map<Object, Value> values) {
+    protected LastValueIndex(QueueState queue, QueuePager pager, Dispatcher dispatcher, TreeMap<Object, Value> values) {
         this.queue = queue;
         this.pager = pager;
         this.dispatcher = dispatcher;
@@ -100,6 +104,9 @@ public class LastValueIndex {
     /** Called when a scan has ended, before dispatch resumes. */
     protected void onScanned() {}
 
+    /** Called when a sweep has ended. */
+    protected void onSwept() {}
+
     protected final boolean isScanning() {
         return scanning || !unscanned.isEmpty();
     }
@@ -136,28 +143,44 @@ public class LastValueIndex {
     }
 
     public void onLengthChanged() {
-        if (!sweepScheduled && values.size() > 2L * queue.ready().size()) {
-            sweepScheduled = true;
-            queue.loop().execute(this::sweep);
+        if (sweeping) {
+            changedDuringSweep = true;
+        } else if (values.size() > 2L * queue.ready().size()) {
+            sweeping = true;
+            queue.loop().execute(() -> sweepAfter(null));
         }
     }
 
-    protected void sweep() {
-        sweepScheduled = false;
-        if (values instanceof HashMap && queue.ready().size() == 0) {
-            // A purge or deletion removes all messages at once, and their keys can be millions.
-            queue.memory().adjust(-sizeBytes());
-            values = new HashMap<>();
-            return;
+    /** Starts a sweep and runs its first batch, unless a sweep is in progress. */
+    protected final void sweep() {
+        if (!sweeping) {
+            sweeping = true;
+            sweepAfter(null);
         }
-        for (Iterator<Map.Entry<Object, Value>> entries = values.entrySet().iterator(); entries.hasNext();) {
-            Map.Entry<Object, Value> entry = entries.next();
+    }
+
+    /** Sweeps the batch that follows a key, or the first batch if the key is null. */
+    private void sweepAfter(@Nullable Object key) {
+        Map.Entry<Object, Value> entry = key == null ? values.firstEntry() : values.higherEntry(key);
+        for (int count = 1; entry != null; count++) {
+            Object current = entry.getKey();
             if (!isReady(entry.getValue())) {
-                onKeySwept(entry.getKey());
-                entries.remove();
+                values.remove(current);
+                onKeySwept(current);
             }
+            if (count == SWEEP_BATCH) {
+                queue.services().matching().defer(SWEEP_BATCH * WorkScheduler.ENQUEUE_COST, () -> sweepAfter(current));
+                return;
+            }
+            // An iterator could fail, because released memory can resume a producer of this queue.
+            entry = values.higherEntry(current);
         }
-        values = values instanceof HashMap ? new HashMap<>(values) : values; // a hash table never shrinks
+        sweeping = false;
+        onSwept();
+        if (changedDuringSweep) {
+            changedDuringSweep = false;
+            onLengthChanged();
+        }
     }
 
     private boolean isReady(Value value) {
