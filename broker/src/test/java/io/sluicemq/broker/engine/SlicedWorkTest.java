@@ -248,6 +248,17 @@ class SlicedWorkTest {
     }
 
     @Test
+    void shouldSweepAgainIfKeysBecomeStaleDuringASweep() {
+        purgeLastValues();
+        client.does(() -> {
+            publishKeys(texts(100));
+            client.client.topology().purgeQueue("latest", new RecordingCallback<>());
+        });
+
+        assertThat(broker.messageBytes()).isZero();
+    }
+
+    @Test
     void shouldKeepTheKeysThatArePublishedDuringASweep() {
         purgeLastValues();
         client.does(() -> publishKeys(texts(100)));

@@ -59,7 +59,8 @@ public class LastValueIndex {
     private boolean scanning;
     /** Whether a sweep is scheduled or in progress. */
     private boolean sweeping;
-    private boolean changedDuringSweep;
+    /** Whether keys may have become stale since the last sweep began. */
+    private boolean sweepRequested;
 
     public LastValueIndex(QueueState queue, QueuePager pager, Dispatcher dispatcher) {
         this(queue, pager, dispatcher, new TreeMap<>());
@@ -143,20 +144,29 @@ public class LastValueIndex {
     }
 
     public void onLengthChanged() {
-        if (sweeping) {
-            changedDuringSweep = true;
-        } else if (values.size() > 2L * queue.ready().size()) {
-            sweeping = true;
-            queue.loop().execute(() -> sweepAfter(null));
+        if (values.size() > 2L * queue.ready().size() && requestSweep()) {
+            queue.loop().execute(this::startSweep);
         }
     }
 
-    /** Starts a sweep and runs its first batch, unless a sweep is in progress. */
+    /** Sweeps the first batch at once, unless another sweep is scheduled or in progress. */
     protected final void sweep() {
-        if (!sweeping) {
-            sweeping = true;
-            sweepAfter(null);
+        if (requestSweep()) {
+            startSweep();
         }
+    }
+
+    /** Returns whether the caller must start the sweep. Otherwise it follows the one in progress. */
+    private boolean requestSweep() {
+        boolean idle = !sweeping;
+        sweeping = true;
+        sweepRequested = true;
+        return idle;
+    }
+
+    private void startSweep() {
+        sweepRequested = false;
+        sweepAfter(null);
     }
 
     /** Sweeps the batch that follows a key, or the first batch if the key is null. */
@@ -175,12 +185,11 @@ public class LastValueIndex {
             // An iterator could fail, because released memory can resume a producer of this queue.
             entry = values.higherEntry(current);
         }
-        sweeping = false;
-        onSwept();
-        if (changedDuringSweep) {
-            changedDuringSweep = false;
-            onLengthChanged();
+        sweeping = sweepRequested;
+        if (sweeping) {
+            queue.loop().execute(this::startSweep);
         }
+        onSwept();
     }
 
     private boolean isReady(Value value) {
