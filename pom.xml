@@ -18,34 +18,35 @@
   </licenses>
 
   <modules>
-    <module>base</module>
-    <module>api</module>
-    <module>store</module>
-    <module>selector</module>
-    <module>broker</module>
+    <module>core/base</module>
+    <module>core/api</module>
+    <module>core/store</module>
+    <module>core/selector</module>
+    <module>core/security</module>
+    <module>core/broker</module>
+    <module>protocol/transport</module>
     <module>protocol/common</module>
     <module>protocol/amqp091</module>
-    <module>protocol/artemis</module>
     <module>protocol/amqp010</module>
+    <module>protocol/amqp10</module>
+    <module>protocol/artemis</module>
     <module>protocol/openwire</module>
     <module>protocol/stomp</module>
     <module>protocol/mqtt</module>
-    <module>protocol/amqp10</module>
-    <module>bridge</module>
-    <module>shard</module>
-    <module>security</module>
-    <module>cluster</module>
-    <module>transport</module>
-    <module>admin-api</module>
-    <module>management</module>
-    <module>metadata</module>
-    <module>datadir</module>
-    <module>server</module>
-    <module>standby</module>
+    <module>protocol/link</module>
+    <module>cluster/raft</module>
+    <module>cluster/shard</module>
+    <module>admin/model</module>
+    <module>admin/http</module>
+    <module>server/metadata</module>
+    <module>server/datadir</module>
+    <module>server/runtime</module>
+    <module>server/standby</module>
     <module>tools/junit</module>
     <module>tools/cli</module>
     <module>tools/bench</module>
     <module>tools/importer</module>
+    <module>tools/launcher</module>
     <module>dist</module>
     <module>test/testkit</module>
     <module>test</module>
@@ -445,6 +446,11 @@
       <dependency>
         <groupId>io.sluicemq</groupId>
         <artifactId>sluicemq-importer</artifactId>
+        <version>${project.version}</version>
+      </dependency>
+      <dependency>
+        <groupId>io.sluicemq</groupId>
+        <artifactId>sluicemq-launcher</artifactId>
         <version>${project.version}</version>
       </dependency>
       <dependency>

@@ -10,8 +10,10 @@
     <relativePath>../pom.xml</relativePath>
   </parent>
   <artifactId>sluicemq-dist</artifactId>
-  <description>The launcher, the archives and the Debian package.</description>
+  <description>The archives and the Debian package.</description>
   <properties>
+    <maven.install.skip>true</maven.install.skip>
+    <maven.deploy.skip>true</maven.deploy.skip>
     <integration.forks>2</integration.forks>
     <test.module.flags>-Dtest.fork=${surefire.forkNumber}</test.module.flags>
   </properties>
@@ -29,19 +31,7 @@
     </dependency>
     <dependency>
       <groupId>io.sluicemq</groupId>
-      <artifactId>sluicemq-server</artifactId>
-    </dependency>
-    <dependency>
-      <groupId>io.sluicemq</groupId>
-      <artifactId>sluicemq-standby</artifactId>
-    </dependency>
-    <dependency>
-      <groupId>io.sluicemq</groupId>
-      <artifactId>sluicemq-cli</artifactId>
-    </dependency>
-    <dependency>
-      <groupId>info.picocli</groupId>
-      <artifactId>picocli</artifactId>
+      <artifactId>sluicemq-launcher</artifactId>
     </dependency>
     <dependency>
       <groupId>ch.qos.logback</groupId>
@@ -65,17 +55,8 @@
         <groupId>org.apache.maven.plugins</groupId>
         <artifactId>maven-jar-plugin</artifactId>
         <configuration>
-          <archive>
-            <manifest>
-              <mainClass>io.sluicemq.dist.Main</mainClass>
-              <!-- Lets `java -jar` find the libraries in the same directory. -->
-              <addClasspath>true</addClasspath>
-              <useUniqueVersions>false</useUniqueVersions>
-            </manifest>
-            <manifestEntries>
-              <Enable-Native-Access>ALL-UNNAMED</Enable-Native-Access>
-            </manifestEntries>
-          </archive>
+          <!-- This module has no classes of its own. -->
+          <skipIfEmpty>true</skipIfEmpty>
         </configuration>
       </plugin>
       <plugin>

@@ -31,8 +31,7 @@
     </dependency>
     <dependency>
       <groupId>io.sluicemq</groupId>
-      <artifactId>sluicemq-dist</artifactId>
-      <version>${project.version}</version>
+      <artifactId>sluicemq-launcher</artifactId>
       <scope>test</scope>
     </dependency>
     <dependency>
@@ -70,8 +69,11 @@
                 <root>${maven.multiModuleProjectDirectory}</root>
               </compileSourceRoots>
               <testIncludes>
-                <include>*/src/main/java/**/*.java</include>
+                <include>core/*/src/main/java/**/*.java</include>
                 <include>protocol/*/src/main/java/**/*.java</include>
+                <include>cluster/*/src/main/java/**/*.java</include>
+                <include>admin/*/src/main/java/**/*.java</include>
+                <include>server/*/src/main/java/**/*.java</include>
                 <include>tools/*/src/main/java/**/*.java</include>
               </testIncludes>
               <outputDirectory>${project.build.directory}/analyzed-classes</outputDirectory>

@@ -59,8 +59,7 @@
     </dependency>
     <dependency>
       <groupId>io.sluicemq</groupId>
-      <artifactId>sluicemq-dist</artifactId>
-      <version>${project.version}</version>
+      <artifactId>sluicemq-launcher</artifactId>
       <scope>test</scope>
     </dependency>
     <dependency>

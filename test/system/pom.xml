@@ -104,8 +104,7 @@
     </dependency>
     <dependency>
       <groupId>io.sluicemq</groupId>
-      <artifactId>sluicemq-dist</artifactId>
-      <version>${project.version}</version>
+      <artifactId>sluicemq-launcher</artifactId>
     </dependency>
     <dependency>
       <groupId>org.apache.qpid</groupId>

@@ -79,13 +79,13 @@ class ArchiveIT {
 
     @Test
     void shouldRunAsAPlainJar() throws Exception {
-        String jar = home.resolve("lib/sluicemq-dist-" + ProductVersion.get() + ".jar").toString();
+        String jar = home.resolve("lib/sluicemq-launcher-" + ProductVersion.get() + ".jar").toString();
         assertPrintsVersion(ScriptRunner.run(elsewhere, Map.of(), JAVA + "/bin/java", "-jar", jar, "--version"));
     }
 
     @Test
     void shouldKeepTheToolsOffTheClassPathOfTheBroker() throws Exception {
-        Path jar = home.resolve("lib/sluicemq-dist-" + ProductVersion.get() + ".jar");
+        Path jar = home.resolve("lib/sluicemq-launcher-" + ProductVersion.get() + ".jar");
         try (JarFile file = new JarFile(jar.toFile());
                 Stream<Path> libraries = Files.list(jar.getParent())) {
             String classPath = file.getManifest().getMainAttributes().getValue("Class-Path");
@@ -157,7 +157,7 @@ class ArchiveIT {
         ScriptRunner.Result result =
                 ScriptRunner.run(elsewhere, Map.of("JAVA_HOME", JAVA), copy.toString(), "--version");
         assertThat(result.exitCode()).isEqualTo(1);
-        assertThat(result.err()).singleElement().asString().endsWith("incomplete: missing lib/sluicemq-dist-*.jar");
+        assertThat(result.err()).singleElement().asString().endsWith("incomplete: missing lib/sluicemq-launcher-*.jar");
     }
 
     @Test

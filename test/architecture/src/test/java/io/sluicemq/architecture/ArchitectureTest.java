@@ -23,7 +23,9 @@ class ArchitectureTest {
 
     @Test
     void shouldHaveARowForEveryModuleOfTheBuild() {
-        List<String> built = SourceTree.builtModules().stream().filter(name -> !name.startsWith("test")).toList();
+        List<String> built = SourceTree.builtModules().stream()
+                .filter(name -> !name.startsWith("test/") && !SourceTree.sources(name, "src/main/java").isEmpty())
+                .toList();
         assertThat(table.modules()).extracting(ModuleDefinition::directory).containsExactlyInAnyOrderElementsOf(built);
     }
 
@@ -35,6 +37,9 @@ class ArchitectureTest {
                 String name = source.getFileName().toString().replace(".java", "");
                 Path directory = SourceTree.ROOT.resolve(module.directory()).resolve("src/main/java")
                         .relativize(source.getParent());
+                assertThat(module.owns(directory.toString().replace('/', '.')))
+                        .as("%s is in the package of its module", source)
+                        .isTrue();
                 if (!name.endsWith("-info")) {
                     assertThat(ProductionCode.CLASSES.contain(directory.toString().replace('/', '.') + "." + name))
                             .as("the class of %s is among those checked", source)

@@ -34,7 +34,7 @@ class BrokerLevelsTest {
 
     private static Map<String, String> readSources() {
         Map<String, String> sources = new TreeMap<>();
-        for (Path file : SourceTree.sources("broker", "src/main/java")) {
+        for (Path file : SourceTree.sources("core/broker", "src/main/java")) {
             if (!file.endsWith("package-info.java")) {
                 sources.put(file.getFileName().toString(), SourceTree.read(file));
             }

@@ -20,7 +20,8 @@ class ClientNameRulesTest {
     private static final String PAGE = "docs/protocols/clients.md";
     private static final String HEADING = "## Behavior that depends on the client\n";
 
-    private static final Pattern MODULES = Pattern.compile("protocol/.*|broker|transport|security|shard|management");
+    private static final Pattern MODULES =
+            Pattern.compile("protocol/(?!link).*|core/broker|core/security|cluster/shard|admin/http");
     private static final Pattern COMMENT = Pattern.compile("(?ms)/\\*\\*.*?\\*/|^ *//[^\n]*");
 
     /** The properties that name a client, the values that are derived from them, and tests of the form of a name. */

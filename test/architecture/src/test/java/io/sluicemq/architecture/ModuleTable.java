@@ -37,9 +37,8 @@ record ModuleTable(List<ModuleDefinition> modules) {
     private static ModuleDefinition parseRow(String row, List<String> above, List<String> below) {
         String directory = cell(row, 1);
         String packageName = cell(row, 2);
-        String expected = "io.sluicemq." + directory.replaceFirst("^tools/", "").replace('/', '.').replace("-", "");
-        if (directory.isEmpty() || !packageName.equals(expected)) {
-            throw new IllegalArgumentException("folder and package differ: " + row);
+        if (directory.isEmpty() || !packageName.startsWith("io.sluicemq.")) {
+            throw new IllegalArgumentException("a row must name a directory and a package of the project: " + row);
         }
         if (above.contains(directory)) {
             throw new IllegalArgumentException("the module " + directory + " has two rows");

@@ -28,7 +28,7 @@ class ModuleTableTest {
     void shouldRejectMalformedTable() {
         assertRefused("has no rows");
         assertRefused("three cells", "| a | io.sluicemq.a |");
-        assertRefused("folder and package differ", "| a | io.sluicemq.b | |");
+        assertRefused("a package of the project", "| a | org.b | |");
         assertRefused("two rows", "| a | io.sluicemq.a | |", "| a | io.sluicemq.a | |");
         assertRefused("rows above it, not b", "| a | io.sluicemq.a | b |", "| b | io.sluicemq.b | |");
         assertRefused("rows above it, not a", "| a | io.sluicemq.a | a |");

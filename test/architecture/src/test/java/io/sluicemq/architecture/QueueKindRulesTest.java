@@ -75,14 +75,14 @@ class QueueKindRulesTest {
     void shouldSpellAReservedNameOnlyInTheTable() {
         String reserved = "\"amq\\.(deferred|delayed|history|link|mqtt|overdue|retained)";
 
-        assertThat(filesWith(reserved, "broker")).isEmpty();
-        assertThat(filesWith(reserved, "api")).isSubsetOf("QueueKind", "ServiceNames", "SubscriptionQueueName");
+        assertThat(filesWith(reserved, "core/broker")).isEmpty();
+        assertThat(filesWith(reserved, "core/api")).isSubsetOf("QueueKind", "ServiceNames", "SubscriptionQueueName");
     }
 
     @Test
     void shouldNotAskWhetherAQueueIsAStream() {
-        assertThat(filesWith("isStream\\(|\\boptions(\\(\\))?\\.stream\\(\\)", "broker")).isEmpty();
-        assertThat(filesWith("\"stream\"", "broker"))
+        assertThat(filesWith("isStream\\(|\\boptions(\\(\\))?\\.stream\\(\\)", "core/broker")).isEmpty();
+        assertThat(filesWith("\"stream\"", "core/broker"))
                 .as("only the classes that parse or define arguments know the type")
                 .isSubsetOf("QueueOptions", "HistorySettings");
     }

@@ -31,7 +31,7 @@ class SourceConventionsTest {
     void shouldTakeEverySlotOfManagementFromAShare() {
         Pattern pool = Pattern
                 .compile("new (Semaphore|ResourceLedger|ThreadPoolExecutor|\\w*BlockingQueue)\\b|newFixedThreadPool");
-        assertThat(SourceTree.sources("management", "src/main/java"))
+        assertThat(SourceTree.sources("admin/http", "src/main/java"))
                 .filteredOn(file -> pool.matcher(SourceTree.read(file)).find())
                 .extracting(file -> file.getFileName().toString())
                 .containsExactlyInAnyOrder("ManagementShares.java", "HttpConnectionLimiter.java");

@@ -136,7 +136,7 @@ class HarmlessConventionsIT {
     private Stream<DynamicTest> compare(String product, PeerBroker peer, Transfer transfer) throws IOException {
         peers.add(peer);
         Stream<Convention> listed = Files
-                .readAllLines(Checkout.root().resolve("broker/src/main/resources/io/sluicemq/broker/conventions.txt"))
+                .readAllLines(Checkout.root().resolve("core/broker/src/main/resources/io/sluicemq/broker/conventions.txt"))
                 .stream().map(line -> line.split(" \\| ", -1))
                 .filter(cells -> cells[0].equals(product) && cells[3].equals("harmless"))
                 .flatMap(cells -> Stream.of(cells[2].split(", ", -1))

@@ -17,7 +17,7 @@ public final class CoverageCheck {
 
     static final String FLOORS = "test/coverage-floors";
     static final String ALL_TESTS = "test/report/target/site/jacoco-aggregate/jacoco.csv";
-    static final String BROKER_TESTS = "broker/target/site/jacoco/jacoco.csv";
+    static final String BROKER_TESTS = "core/broker/target/site/jacoco/jacoco.csv";
 
     /** Only the tests of the module {@code broker} count for these packages, and no floor may be lower than this. */
     private static final String FEATURES = "io.sluicemq.broker.feature.";

@@ -246,7 +246,7 @@ class PeerSemanticsTest {
     /** The core refuses arguments, destinations and selectors from the list itself, but only protocols see these. */
     static Stream<Arguments> refusedHeadersAndAttributes() throws IOException {
         return Files
-                .readAllLines(Checkout.root().resolve("broker/src/main/resources/io/sluicemq/broker/conventions.txt"))
+                .readAllLines(Checkout.root().resolve("core/broker/src/main/resources/io/sluicemq/broker/conventions.txt"))
                 .stream().map(line -> line.split(" *\\| *", -1))
                 .filter(row -> row.length == 5 && row[1].matches("header|attribute") && row[3].equals("refused"))
                 .flatMap(row -> Stream.of(row[2].split(", ")).map(name -> Arguments.of(row[0] + " " + row[1], name)));
