@@ -37,6 +37,7 @@
     <module>cluster/raft</module>
     <module>cluster/shard</module>
     <module>admin/model</module>
+    <module>admin/client</module>
     <module>admin/http</module>
     <module>server/metadata</module>
     <module>server/datadir</module>
@@ -436,6 +437,11 @@
       <dependency>
         <groupId>io.sluicemq</groupId>
         <artifactId>sluicemq-admin-api</artifactId>
+        <version>${project.version}</version>
+      </dependency>
+      <dependency>
+        <groupId>io.sluicemq</groupId>
+        <artifactId>sluicemq-admin-client</artifactId>
         <version>${project.version}</version>
       </dependency>
       <dependency>

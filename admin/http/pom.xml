@@ -18,10 +18,6 @@
     </dependency>
     <dependency>
       <groupId>io.sluicemq</groupId>
-      <artifactId>sluicemq-shard</artifactId>
-    </dependency>
-    <dependency>
-      <groupId>io.sluicemq</groupId>
       <artifactId>sluicemq-admin-api</artifactId>
     </dependency>
     <dependency>
@@ -55,6 +51,11 @@
     <dependency>
       <groupId>org.slf4j</groupId>
       <artifactId>slf4j-api</artifactId>
+    </dependency>
+    <dependency>
+      <groupId>io.sluicemq</groupId>
+      <artifactId>sluicemq-admin-client</artifactId>
+      <scope>test</scope>
     </dependency>
     <dependency>
       <groupId>io.sluicemq</groupId>

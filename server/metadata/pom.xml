@@ -56,7 +56,7 @@
     </dependency>
     <dependency>
       <groupId>io.sluicemq</groupId>
-      <artifactId>sluicemq-management</artifactId>
+      <artifactId>sluicemq-admin-client</artifactId>
     </dependency>
     <dependency>
       <groupId>tools.jackson.core</groupId>

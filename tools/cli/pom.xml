@@ -25,7 +25,7 @@
     </dependency>
     <dependency>
       <groupId>io.sluicemq</groupId>
-      <artifactId>sluicemq-management</artifactId>
+      <artifactId>sluicemq-admin-client</artifactId>
     </dependency>
     <dependency>
       <groupId>info.picocli</groupId>
@@ -51,6 +51,11 @@
     <dependency>
       <groupId>org.awaitility</groupId>
       <artifactId>awaitility</artifactId>
+      <scope>test</scope>
+    </dependency>
+    <dependency>
+      <groupId>io.sluicemq</groupId>
+      <artifactId>sluicemq-management</artifactId>
       <scope>test</scope>
     </dependency>
     <dependency>

@@ -1,5 +1,6 @@
 package io.sluicemq.management;
 
+import io.sluicemq.adminapi.ApiNames;
 import io.sluicemq.base.LogEvent;
 import io.sluicemq.management.http.HttpApi;
 import io.sluicemq.management.http.HttpOptions;
@@ -23,7 +24,7 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * The Unix domain socket {@value #FILE} in the data directory, which serves the HTTP API to the user that runs the
+ * The Unix domain socket {@value ApiNames#SOCKET_FILE} in the data directory, which serves the HTTP API to the user that runs the
  * broker. File permissions take the place of a login. The HTTP server starts when the first client connects, so an
  * unused socket costs only one waiting thread.
  *
@@ -32,9 +33,7 @@ import org.slf4j.LoggerFactory;
  */
 public final class AdminSocket implements AutoCloseable {
 
-    public static final String FILE = "admin.sock";
-
-    /** Private directory in which the socket is created. Shorter than {@link #FILE} because path length is limited. */
+    /** Private directory in which the socket is created. Shorter than its name because path length is limited. */
     private static final String STAGING_DIRECTORY = ".admin";
 
     private static final int MAX_CONNECTIONS = 16;
@@ -70,7 +69,7 @@ public final class AdminSocket implements AutoCloseable {
      * @throws IOException if binding fails, for example because the path is too long (107 bytes on Linux)
      */
     static AdminSocket open(Path directory, HttpOptions options, Supplier<HttpApi.Responder> api) throws IOException {
-        Path file = directory.resolve(FILE);
+        Path file = directory.resolve(ApiNames.SOCKET_FILE);
         ServerSocketChannel socket = ServerSocketChannel.open(StandardProtocolFamily.UNIX);
         try {
             bind(socket, directory, file);

@@ -1,4 +1,4 @@
-/** The admin socket and its client: local administration without HTTP or a password. */
+/** The admin socket: local administration without HTTP or a password. */
 @NullMarked
 package io.sluicemq.management;
 

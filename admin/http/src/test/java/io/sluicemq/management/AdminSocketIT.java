@@ -4,6 +4,10 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
 
+import io.sluicemq.adminapi.ApiNames;
+import io.sluicemq.adminclient.AdminSocketClient;
+import io.sluicemq.adminclient.AdminSocketExchange;
+import io.sluicemq.adminclient.AdminSocketUnreachableException;
 import io.sluicemq.management.http.HttpApi;
 import io.sluicemq.management.http.HttpOptions;
 import io.sluicemq.management.http.route.ApiResponse;
@@ -118,7 +122,7 @@ class AdminSocketIT {
 
     @Test
     void shouldReplaceStaleSocket() throws Exception {
-        Path file = directory.resolve(AdminSocket.FILE);
+        Path file = directory.resolve(ApiNames.SOCKET_FILE);
         try (ServerSocketChannel dead = ServerSocketChannel.open(StandardProtocolFamily.UNIX)) {
             dead.bind(UnixDomainSocketAddress.of(file));
         }
@@ -190,7 +194,7 @@ class AdminSocketIT {
                 .isInstanceOf(IOException.class)
                 .hasMessageContaining("too long");
         assertThat(tooDeep).isEmptyDirectory();
-        Files.writeString(tooDeep.resolve(AdminSocket.FILE), "");
+        Files.writeString(tooDeep.resolve(ApiNames.SOCKET_FILE), "");
         assertThatThrownBy(() -> AdminSocketClient.request(tooDeep, "GET", "/", null))
                 .isInstanceOf(AdminSocketUnreachableException.class)
                 .hasMessageContaining("too long")
@@ -244,7 +248,7 @@ class AdminSocketIT {
     @Test
     void shouldFailAStreamedBodyThatEndsEarly() throws Exception {
         try (ServerSocketChannel server = ServerSocketChannel.open(StandardProtocolFamily.UNIX)) {
-            server.bind(UnixDomainSocketAddress.of(directory.resolve(AdminSocket.FILE)));
+            server.bind(UnixDomainSocketAddress.of(directory.resolve(ApiNames.SOCKET_FILE)));
             FutureTask<AdminSocketExchange> opened =
                     new FutureTask<>(() -> AdminSocketClient.open(directory, "GET", "/", Map.of(), new byte[0]));
             Thread.ofVirtual().start(opened);

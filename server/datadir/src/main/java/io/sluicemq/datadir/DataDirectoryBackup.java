@@ -1,9 +1,9 @@
 package io.sluicemq.datadir;
 
+import io.sluicemq.adminclient.AdminSocketClient;
+import io.sluicemq.adminclient.AdminSocketUnreachableException;
 import io.sluicemq.base.FileErrorFormatter;
 import io.sluicemq.cluster.ClusterDirectory;
-import io.sluicemq.management.AdminSocketClient;
-import io.sluicemq.management.AdminSocketUnreachableException;
 import io.sluicemq.metadata.config.format.ConfigException;
 import io.sluicemq.metadata.config.stored.SettingsDraft;
 import io.sluicemq.metadata.config.stored.StoredSettings;

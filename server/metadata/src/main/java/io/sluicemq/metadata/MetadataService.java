@@ -1,5 +1,6 @@
 package io.sluicemq.metadata;
 
+import io.sluicemq.adminapi.ApiJson;
 import io.sluicemq.api.admin.LinkParameter;
 import io.sluicemq.api.admin.PolicyDefinition;
 import io.sluicemq.api.admin.ProvisioningAdmin.SettingDefinitions;
@@ -7,7 +8,6 @@ import io.sluicemq.api.admin.VirtualHostMetadata;
 import io.sluicemq.base.option.ConfigProblem;
 import io.sluicemq.broker.settings.AddressConfigKeys;
 import io.sluicemq.broker.settings.AddressRule;
-import io.sluicemq.management.http.route.ApiJson;
 import io.sluicemq.metadata.config.ServerConfig;
 import io.sluicemq.metadata.config.ServerConfigKeys;
 import io.sluicemq.metadata.config.declaration.DeclaredTopology;

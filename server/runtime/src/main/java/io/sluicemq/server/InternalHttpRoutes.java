@@ -1,8 +1,8 @@
 package io.sluicemq.server;
 
+import io.sluicemq.adminapi.ApiException;
+import io.sluicemq.adminapi.ApiJson;
 import io.sluicemq.api.users.UserChangeException;
-import io.sluicemq.management.http.route.ApiException;
-import io.sluicemq.management.http.route.ApiJson;
 import io.sluicemq.management.http.route.ApiRequest;
 import io.sluicemq.management.http.route.ApiResponse;
 import io.sluicemq.management.http.route.HttpRoute;

@@ -1,5 +1,6 @@
 package io.sluicemq.server;
 
+import io.sluicemq.adminapi.ApiNames;
 import io.sluicemq.api.admin.BrokerAdmin;
 import io.sluicemq.api.admin.ServerAdmin.ListenerView;
 import io.sluicemq.base.LogEvent;
@@ -156,7 +157,7 @@ final class ManagementEndpoints {
         } catch (IOException e) {
             LogEvent.ADMIN_SOCKET_MISSING.log(LOG,
                     "Cannot open admin socket {}; commands such as 'sluicemq why' are unavailable: {}",
-                    data.resolve(AdminSocket.FILE), e.getMessage());
+                    data.resolve(ApiNames.SOCKET_FILE), e.getMessage());
         }
     }
 

@@ -1,5 +1,6 @@
 package io.sluicemq.server;
 
+import io.sluicemq.adminapi.ApiJson;
 import io.sluicemq.api.admin.NotReadyReason;
 import io.sluicemq.api.admin.TopologyDeclarations;
 import io.sluicemq.api.link.LinkConfig;
@@ -7,7 +8,6 @@ import io.sluicemq.api.placement.VirtualHostCopy;
 import io.sluicemq.api.placement.VirtualHostStore;
 import io.sluicemq.api.shard.Placement;
 import io.sluicemq.api.shard.ShardUnavailableException;
-import io.sluicemq.management.http.route.ApiJson;
 import io.sluicemq.metadata.config.ServerConfig;
 import io.sluicemq.metadata.config.ShardsConfig;
 import io.sluicemq.metadata.config.declaration.DeclaredTopology;

@@ -8,11 +8,11 @@ import static org.awaitility.Awaitility.await;
 import ch.qos.logback.classic.Level;
 import com.rabbitmq.client.Channel;
 import com.rabbitmq.client.ConnectionFactory;
+import io.sluicemq.adminapi.ApiNames;
+import io.sluicemq.adminclient.AdminSocketClient;
 import io.sluicemq.api.admin.PolicyDefinition;
 import io.sluicemq.api.admin.ProvisioningAdmin.SettingDefinitions;
 import io.sluicemq.broker.settings.AddressFullPolicy;
-import io.sluicemq.management.AdminSocket;
-import io.sluicemq.management.AdminSocketClient;
 import io.sluicemq.metadata.config.format.ConfigException;
 import io.sluicemq.testkit.ChildJvm;
 import io.sluicemq.testkit.LogCapture;
@@ -219,7 +219,7 @@ class ConfigReloadIT {
             assertThat(get("/api/dance").status()).isEqualTo(404);
             assertThat(get("/api/whoami").json().toString()).contains("local user", "administrator");
         }
-        assertThat(data.resolve(AdminSocket.FILE)).doesNotExist();
+        assertThat(data.resolve(ApiNames.SOCKET_FILE)).doesNotExist();
     }
 
     @Test
@@ -230,7 +230,7 @@ class ConfigReloadIT {
         }
         try (SluiceMQ broker = SluiceMQ.builder().port(0).data(deep).start()) {
             assertReaches(() -> broker.counters().connections(), 0);
-            assertThat(deep.resolve(AdminSocket.FILE)).doesNotExist();
+            assertThat(deep.resolve(ApiNames.SOCKET_FILE)).doesNotExist();
             assertThat(deep.resolve(".admin")).doesNotExist();
         }
     }

@@ -1,5 +1,6 @@
 package io.sluicemq.standby;
 
+import io.sluicemq.adminapi.ApiJson;
 import io.sluicemq.api.admin.StandbyView;
 import io.sluicemq.base.LogEvent;
 import io.sluicemq.base.resource.ResourceRegistry;
@@ -8,7 +9,6 @@ import io.sluicemq.management.AdminSocket;
 import io.sluicemq.management.http.HttpApi;
 import io.sluicemq.management.http.HttpOptions;
 import io.sluicemq.management.http.HttpServer;
-import io.sluicemq.management.http.route.ApiJson;
 import io.sluicemq.management.http.route.ApiResponse;
 import io.sluicemq.management.http.route.ManagementShares;
 import io.sluicemq.metadata.config.format.ConfigException;

@@ -1,11 +1,11 @@
 package io.sluicemq.standby;
 
+import io.sluicemq.adminapi.ApiJson;
+import io.sluicemq.adminclient.AdminSocketClient;
+import io.sluicemq.adminclient.AdminSocketUnreachableException;
 import io.sluicemq.base.FileErrorFormatter;
 import io.sluicemq.datadir.DataDirectory;
 import io.sluicemq.datadir.DataDirectoryException;
-import io.sluicemq.management.AdminSocketClient;
-import io.sluicemq.management.AdminSocketUnreachableException;
-import io.sluicemq.management.http.route.ApiJson;
 import java.io.IOException;
 import java.io.PrintWriter;
 import java.nio.file.Files;

@@ -1,5 +1,9 @@
 package io.sluicemq.standby;
 
+import io.sluicemq.adminapi.ApiJson;
+import io.sluicemq.adminclient.AdminSocketClient;
+import io.sluicemq.adminclient.AdminSocketExchange;
+import io.sluicemq.adminclient.AdminSocketUnreachableException;
 import io.sluicemq.base.CountFormat;
 import io.sluicemq.base.FileErrorFormatter;
 import io.sluicemq.base.PercentEncoding;
@@ -7,10 +11,6 @@ import io.sluicemq.broker.engine.Features;
 import io.sluicemq.broker.recovery.JournalReplayer;
 import io.sluicemq.datadir.DataDirectory;
 import io.sluicemq.datadir.DataDirectoryException;
-import io.sluicemq.management.AdminSocketClient;
-import io.sluicemq.management.AdminSocketExchange;
-import io.sluicemq.management.AdminSocketUnreachableException;
-import io.sluicemq.management.http.route.ApiJson;
 import io.sluicemq.metadata.config.ServerConfigKeys;
 import io.sluicemq.server.SluiceMQ;
 import io.sluicemq.server.StartupException;

@@ -1,8 +1,8 @@
 package io.sluicemq.management.console;
 
+import io.sluicemq.adminapi.ApiJson;
 import io.sluicemq.api.users.IdentityProviderStatus;
 import io.sluicemq.api.users.IdentityProviderStatus.ConsoleLogin;
-import io.sluicemq.management.http.route.ApiJson;
 import io.sluicemq.management.http.route.ApiRequest;
 import io.sluicemq.management.http.route.ApiResponse;
 import io.sluicemq.management.http.route.HttpRoute;

@@ -1,6 +1,6 @@
 package io.sluicemq.management.http;
 
-import io.sluicemq.management.http.route.ApiException;
+import io.sluicemq.adminapi.ApiException;
 import java.net.URI;
 import java.net.URISyntaxException;
 import java.util.Locale;

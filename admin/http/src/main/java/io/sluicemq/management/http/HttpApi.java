@@ -1,5 +1,6 @@
 package io.sluicemq.management.http;
 
+import io.sluicemq.adminapi.ApiException;
 import io.sluicemq.api.admin.AdminLogin;
 import io.sluicemq.api.admin.BrokerAdmin;
 import io.sluicemq.api.admin.ClusterUnavailableException;
@@ -42,7 +43,6 @@ import io.sluicemq.management.http.resource.SessionHttpRoutes;
 import io.sluicemq.management.http.resource.TopicHttpRoutes;
 import io.sluicemq.management.http.resource.TraceHttpRoutes;
 import io.sluicemq.management.http.resource.XaHttpRoutes;
-import io.sluicemq.management.http.route.ApiException;
 import io.sluicemq.management.http.route.ApiRequest;
 import io.sluicemq.management.http.route.ApiResponse;
 import io.sluicemq.management.http.route.HttpRoute;
@@ -299,9 +299,9 @@ public final class HttpApi {
         } catch (ShardUnavailableException e) {
             return ApiResponse.error(503, "shard_unavailable", e.getMessage());
         } catch (ApiException e) {
-            return e.toResponse();
+            return ApiResponse.error(e);
         } catch (OperationRejectedException e) {
-            return ApiException.of(e.error()).toResponse();
+            return ApiResponse.error(ApiException.of(e.error()));
         } catch (RuntimeException e) {
             LogEvent.REQUEST_FAILED.log(LOG, failures, System.nanoTime(), "Internal error in HTTP request {} {}",
                     request.method(), printable(request.rawPath()), e);

@@ -1,5 +1,6 @@
 package io.sluicemq.management.http;
 
+import io.sluicemq.adminapi.ApiException;
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.admin.AdminLogin;
 import io.sluicemq.api.admin.OperationRejectedException;
@@ -8,7 +9,6 @@ import io.sluicemq.api.auth.Authenticator.Peer;
 import io.sluicemq.api.auth.ExternalLogin;
 import io.sluicemq.base.CryptoFunctions;
 import io.sluicemq.base.LogSanitizer;
-import io.sluicemq.management.http.route.ApiException;
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import java.util.Base64;

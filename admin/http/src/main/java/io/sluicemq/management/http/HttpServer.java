@@ -1,5 +1,6 @@
 package io.sluicemq.management.http;
 
+import io.sluicemq.adminapi.ApiException;
 import io.sluicemq.api.auth.Authenticator.Peer;
 import io.sluicemq.base.LogEvent;
 import io.sluicemq.base.option.HostPort;
@@ -8,7 +9,6 @@ import io.sluicemq.base.resource.Resource;
 import io.sluicemq.base.resource.ResourceRegistry;
 import io.sluicemq.base.resource.ResourceUsage;
 import io.sluicemq.base.resource.Share;
-import io.sluicemq.management.http.route.ApiException;
 import io.sluicemq.management.http.route.ApiRequest;
 import io.sluicemq.management.http.route.ApiResponse;
 import io.sluicemq.management.http.route.ManagementShares;
@@ -382,7 +382,7 @@ public final class HttpServer implements AutoCloseable {
             try {
                 result = body.charge(respond(request, body));
             } catch (ApiException e) {
-                result = e.toResponse();
+                result = ApiResponse.error(e);
             } finally {
                 body.release();
             }

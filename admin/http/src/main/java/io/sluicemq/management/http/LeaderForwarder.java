@@ -1,7 +1,7 @@
 package io.sluicemq.management.http;
 
+import io.sluicemq.adminapi.ApiJson;
 import io.sluicemq.api.admin.ClusterUnavailableException;
-import io.sluicemq.management.http.route.ApiJson;
 import io.sluicemq.management.http.route.ApiRequest;
 import io.sluicemq.management.http.route.ApiResponse;
 import java.io.IOException;

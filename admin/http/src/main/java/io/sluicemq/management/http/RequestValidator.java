@@ -1,7 +1,7 @@
 package io.sluicemq.management.http;
 
+import io.sluicemq.adminapi.ApiException;
 import io.sluicemq.adminapi.RequestBinder;
-import io.sluicemq.management.http.route.ApiException;
 import io.sluicemq.management.http.route.ApiRequest;
 import io.sluicemq.management.http.route.HttpRoute;
 import java.util.List;

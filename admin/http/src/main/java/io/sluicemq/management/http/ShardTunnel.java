@@ -1,8 +1,8 @@
 package io.sluicemq.management.http;
 
+import io.sluicemq.adminapi.ApiJson;
 import io.sluicemq.adminapi.RecordJson;
 import io.sluicemq.api.shard.ShardNetwork;
-import io.sluicemq.management.http.route.ApiJson;
 import io.sluicemq.management.http.route.ApiResponse;
 import io.sluicemq.management.http.route.ShardPart;
 import io.sluicemq.management.http.route.ShardRequests;

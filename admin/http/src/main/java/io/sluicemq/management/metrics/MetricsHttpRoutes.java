@@ -1,9 +1,10 @@
 package io.sluicemq.management.metrics;
 
+import io.sluicemq.adminapi.ApiException;
 import io.sluicemq.api.admin.BrokerAdmin;
 import io.sluicemq.api.admin.ClusterUnavailableException;
+import io.sluicemq.api.admin.MetricsOptions;
 import io.sluicemq.api.admin.ServerAdmin;
-import io.sluicemq.management.http.route.ApiException;
 import io.sluicemq.management.http.route.ApiRequest;
 import io.sluicemq.management.http.route.ApiResponse;
 import io.sluicemq.management.http.route.HttpRoute;

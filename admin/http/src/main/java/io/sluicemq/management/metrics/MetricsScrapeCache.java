@@ -2,6 +2,7 @@ package io.sluicemq.management.metrics;
 
 import io.sluicemq.api.admin.BrokerAdmin;
 import io.sluicemq.api.admin.ClusterAdmin;
+import io.sluicemq.api.admin.MetricsOptions;
 import io.sluicemq.api.admin.MetricsSnapshot.AddressMetrics;
 import io.sluicemq.api.admin.MetricsSnapshot.QueueMetrics;
 import io.sluicemq.api.admin.ServerAdmin;

@@ -10,6 +10,7 @@ import static io.sluicemq.management.peer.PeerRequest.unsupported;
 import static java.nio.charset.StandardCharsets.UTF_16LE;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
+import io.sluicemq.adminapi.ApiJson;
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.admin.AddressDescriptor;
 import io.sluicemq.api.admin.BrokerAdmin;
@@ -33,7 +34,6 @@ import io.sluicemq.api.topology.SubscriptionInfo;
 import io.sluicemq.api.topology.TopologyOperations.BindingSpec;
 import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
 import io.sluicemq.api.users.AdminRole;
-import io.sluicemq.management.http.route.ApiJson;
 import java.util.Comparator;
 import java.util.HashMap;
 import java.util.LinkedHashMap;

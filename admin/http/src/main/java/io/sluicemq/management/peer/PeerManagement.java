@@ -1,5 +1,6 @@
 package io.sluicemq.management.peer;
 
+import io.sluicemq.adminapi.ApiException;
 import io.sluicemq.api.admin.AdminCaller;
 import io.sluicemq.api.admin.BrokerAdmin;
 import io.sluicemq.api.admin.ManagementService;
@@ -9,7 +10,6 @@ import io.sluicemq.base.AuditLogger;
 import io.sluicemq.base.LogEvent;
 import io.sluicemq.base.resource.Holder;
 import io.sluicemq.base.resource.Resource;
-import io.sluicemq.management.http.route.ApiException;
 import io.sluicemq.management.http.route.ManagementShares;
 import io.sluicemq.management.http.route.ManagementShares.Lease;
 import java.util.List;

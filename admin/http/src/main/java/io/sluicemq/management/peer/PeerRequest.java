@@ -1,5 +1,6 @@
 package io.sluicemq.management.peer;
 
+import io.sluicemq.adminapi.ApiException;
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.admin.AdminCaller;
 import io.sluicemq.api.admin.BrokerAdmin;
@@ -18,7 +19,6 @@ import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
 import io.sluicemq.api.users.AdminRole;
 import io.sluicemq.base.AuditLogger;
 import io.sluicemq.base.resource.Share;
-import io.sluicemq.management.http.route.ApiException;
 import io.sluicemq.management.http.route.ManagementShares.Lease;
 import java.util.Comparator;
 import java.util.LinkedHashMap;

@@ -3,8 +3,8 @@ package io.sluicemq.management.http;
 import static org.assertj.core.api.Assertions.assertThatCode;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.sluicemq.adminapi.ApiException;
 import io.sluicemq.api.auth.Authenticator.Peer;
-import io.sluicemq.management.http.route.ApiException;
 import java.util.HashMap;
 import java.util.Map;
 import org.junit.jupiter.api.Test;

@@ -1,5 +1,8 @@
 package io.sluicemq.metadata.users;
 
+import io.sluicemq.adminapi.ApiNames;
+import io.sluicemq.adminclient.AdminSocketClient;
+import io.sluicemq.adminclient.AdminSocketUnreachableException;
 import io.sluicemq.api.users.AccountKind;
 import io.sluicemq.api.users.AdminRole;
 import io.sluicemq.api.users.PermissionPatterns;
@@ -12,9 +15,6 @@ import io.sluicemq.base.option.InvalidOptionValueException;
 import io.sluicemq.base.option.Option;
 import io.sluicemq.base.option.OptionType;
 import io.sluicemq.cluster.ClusterDirectory;
-import io.sluicemq.management.AdminSocket;
-import io.sluicemq.management.AdminSocketClient;
-import io.sluicemq.management.AdminSocketUnreachableException;
 import io.sluicemq.metadata.config.format.ConfigException;
 import io.sluicemq.metadata.config.user.UserConfigKeys;
 import io.sluicemq.security.HashedPassword;
@@ -227,7 +227,7 @@ public final class UsersFileEditor {
         out.println(done + " in " + file.path() + ".");
         if (inUse != null) {
             out.println("The broker on " + data + " is unchanged, because its users file is " + inUse + ".");
-        } else if (!Files.exists(data.resolve(AdminSocket.FILE))) {
+        } else if (!Files.exists(data.resolve(ApiNames.SOCKET_FILE))) {
             out.println("No broker is running on " + data + "; the change applies at the next start."
                     + " Use --data for another directory.");
         }
@@ -243,7 +243,7 @@ public final class UsersFileEditor {
             }
             return Path.of(response.json().path("file").asString());
         } catch (AdminSocketUnreachableException e) {
-            if (Files.exists(data.resolve(AdminSocket.FILE))) {
+            if (Files.exists(data.resolve(ApiNames.SOCKET_FILE))) {
                 err.println("sluicemq " + kind.label() + ": cannot notify the broker: " + e.getMessage());
             }
             return null;

@@ -4,10 +4,10 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
+import io.sluicemq.adminclient.AdminSocketClient;
 import io.sluicemq.harness.EmbeddedCluster;
 import io.sluicemq.harness.StompClient;
 import io.sluicemq.interop.contract.LoginCheck;
-import io.sluicemq.management.AdminSocketClient;
 import java.net.Socket;
 import java.nio.file.Path;
 import java.util.List;

@@ -2,9 +2,9 @@ package io.sluicemq.crash.cluster;
 
 import com.sun.management.HotSpotDiagnosticMXBean;
 import com.sun.management.HotSpotDiagnosticMXBean.ThreadDumpFormat;
+import io.sluicemq.adminclient.AdminSocketClient;
+import io.sluicemq.adminclient.AdminSocketUnreachableException;
 import io.sluicemq.base.LogEvent;
-import io.sluicemq.management.AdminSocketClient;
-import io.sluicemq.management.AdminSocketUnreachableException;
 import io.sluicemq.testkit.ChildJvm;
 import io.sluicemq.testkit.ClusterHistory;
 import io.sluicemq.testkit.FreePorts;

@@ -6,8 +6,8 @@ import static io.sluicemq.crash.cluster.ShardProcesses.INTAKE;
 import static io.sluicemq.crash.cluster.ShardProcesses.ORDINARY;
 import static io.sluicemq.crash.cluster.ShardProcesses.OTHER_SHARDS;
 
+import io.sluicemq.adminapi.ApiNames;
 import io.sluicemq.crash.CrashCampaign;
-import io.sluicemq.management.AdminSocket;
 import io.sluicemq.testkit.ClusterHistory;
 import io.sluicemq.testkit.FileTrees;
 import java.io.IOException;
@@ -381,7 +381,8 @@ final class ShardFaultInjector {
         workload.resume();
         cluster.network.partition((_, _, initiator) -> initiator.equals(OTHER_SHARDS));
         cluster.start(shard);
-        cluster.await("shard " + shard + " starts", () -> Files.exists(cluster.data(shard).resolve(AdminSocket.FILE)));
+        cluster.await("shard " + shard + " starts",
+                () -> Files.exists(cluster.data(shard).resolve(ApiNames.SOCKET_FILE)));
         Thread.sleep(EXPOSURE);
         cluster.network.heal();
         shards.awaitProblem(shard, problem);

@@ -1,9 +1,9 @@
 package io.sluicemq.crash.cluster;
 
+import io.sluicemq.adminclient.AdminSocketClient;
+import io.sluicemq.adminclient.AdminSocketUnreachableException;
 import io.sluicemq.base.LogEvent;
 import io.sluicemq.datadir.DataDirectoryBackup;
-import io.sluicemq.management.AdminSocketClient;
-import io.sluicemq.management.AdminSocketUnreachableException;
 import io.sluicemq.testkit.ClusterHistory;
 import io.sluicemq.testkit.FileTrees;
 import java.io.IOException;

@@ -2,11 +2,11 @@ package io.sluicemq.crash.standby;
 
 import com.rabbitmq.client.Connection;
 import com.rabbitmq.client.ConnectionFactory;
+import io.sluicemq.adminapi.ApiJson;
+import io.sluicemq.adminclient.AdminSocketClient;
+import io.sluicemq.adminclient.AdminSocketUnreachableException;
 import io.sluicemq.harness.BrokerUnderTest;
 import io.sluicemq.harness.RealClients;
-import io.sluicemq.management.AdminSocketClient;
-import io.sluicemq.management.AdminSocketUnreachableException;
-import io.sluicemq.management.http.route.ApiJson;
 import io.sluicemq.testkit.ChildJvm;
 import io.sluicemq.testkit.FileTrees;
 import io.sluicemq.testkit.FreePorts;

@@ -7,12 +7,12 @@ import static io.sluicemq.hostile.fuzz.PrivateMember.target;
 import static io.sluicemq.hostile.fuzz.PrivateMember.type;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
+import io.sluicemq.adminapi.ApiException;
 import io.sluicemq.api.Callback;
 import io.sluicemq.api.auth.Authenticator;
 import io.sluicemq.api.auth.UserAccess;
 import io.sluicemq.api.link.SaslClientExchange;
 import io.sluicemq.management.http.HttpApi;
-import io.sluicemq.management.http.route.ApiException;
 import io.sluicemq.testkit.ManualLoop;
 import java.util.ArrayList;
 import java.util.List;

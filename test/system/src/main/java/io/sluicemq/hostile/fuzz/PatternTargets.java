@@ -5,9 +5,9 @@ import static io.sluicemq.hostile.fuzz.PrivateMember.method;
 import static io.sluicemq.hostile.fuzz.PrivateMember.target;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
+import io.sluicemq.adminapi.ApiException;
 import io.sluicemq.base.TopicFilterMap;
 import io.sluicemq.base.WildcardPattern;
-import io.sluicemq.management.http.route.ApiException;
 import io.sluicemq.security.ResourceNamePattern;
 import java.util.ArrayList;
 import java.util.List;

@@ -1,7 +1,7 @@
 package io.sluicemq.cli.admin;
 
+import io.sluicemq.adminapi.ApiJson;
 import io.sluicemq.cli.text.JsonYamlCodec;
-import io.sluicemq.management.http.route.ApiJson;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
 import tools.jackson.core.JacksonException;

@@ -2,9 +2,9 @@ package io.sluicemq.cli.admin;
 
 import com.rabbitmq.client.AMQP.BasicProperties;
 import com.rabbitmq.client.Envelope;
+import io.sluicemq.adminapi.ApiJson;
 import io.sluicemq.base.Utf8Decoder;
 import io.sluicemq.cli.text.JsonYamlCodec;
-import io.sluicemq.management.http.route.ApiJson;
 import java.math.BigDecimal;
 import java.util.Base64;
 import java.util.Collection;

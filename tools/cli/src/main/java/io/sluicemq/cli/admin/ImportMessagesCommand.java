@@ -4,11 +4,11 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 
 import io.sluicemq.adminapi.ApiError;
 import io.sluicemq.adminapi.message.ImportProgress;
+import io.sluicemq.adminclient.AdminSocketClient;
 import io.sluicemq.base.FileErrorFormatter;
 import io.sluicemq.cli.http.HttpApiClient;
 import io.sluicemq.cli.http.RequestFailedException;
 import io.sluicemq.cli.text.UnitFormat;
-import io.sluicemq.management.AdminSocketClient;
 import java.io.BufferedReader;
 import java.io.IOException;
 import java.nio.file.Files;

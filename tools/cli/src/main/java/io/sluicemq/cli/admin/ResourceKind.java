@@ -1,9 +1,9 @@
 package io.sluicemq.cli.admin;
 
+import io.sluicemq.adminapi.ApiNames;
 import io.sluicemq.adminapi.RecordJson;
 import io.sluicemq.adminapi.resource.QueueInfo;
 import io.sluicemq.cli.http.HttpApiClient;
-import io.sluicemq.management.http.route.ShardRequests;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Locale;
@@ -90,7 +90,7 @@ enum ResourceKind {
                     api.get(api.pathInHost("queues", name), QueueInfo.class).consumerDetails(), List.of()));
             case CONNECTIONS -> RecordJson.tree(ConnectionLookup.find(api, name));
             case CHANNELS, VHOSTS, USERS -> api.get(HttpApiClient.path(plural(), name));
-            case SHARDS -> api.get(listPath(), Map.of(ShardRequests.PARAMETER, name));
+            case SHARDS -> api.get(listPath(), Map.of(ApiNames.SHARD_PARAMETER, name));
             case EVENTS -> api.get(listPath(), Map.of("kind", name, "count", "10000"));
         });
     }

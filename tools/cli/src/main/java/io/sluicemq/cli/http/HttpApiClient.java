@@ -1,17 +1,16 @@
 package io.sluicemq.cli.http;
 
+import io.sluicemq.adminapi.ApiNames;
 import io.sluicemq.adminapi.ListPage;
 import io.sluicemq.adminapi.RecordJson;
 import io.sluicemq.adminapi.administration.ProbeStatus;
+import io.sluicemq.adminclient.AdminSocketClient;
+import io.sluicemq.adminclient.AdminSocketClient.Response;
+import io.sluicemq.adminclient.AdminSocketExchange;
+import io.sluicemq.adminclient.AdminSocketUnreachableException;
 import io.sluicemq.base.PercentEncoding;
 import io.sluicemq.cli.text.JsonYamlCodec;
 import io.sluicemq.cli.text.TerminalEscaper;
-import io.sluicemq.management.AdminSocket;
-import io.sluicemq.management.AdminSocketClient;
-import io.sluicemq.management.AdminSocketClient.Response;
-import io.sluicemq.management.AdminSocketExchange;
-import io.sluicemq.management.AdminSocketUnreachableException;
-import io.sluicemq.management.http.route.ShardRequests;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.PrintWriter;
@@ -107,7 +106,7 @@ public final class HttpApiClient implements AutoCloseable {
     private String target(String path) {
         return shard == null
                 ? path
-                : path + (path.contains("?") ? '&' : '?') + ShardRequests.PARAMETER + '='
+                : path + (path.contains("?") ? '&' : '?') + ApiNames.SHARD_PARAMETER + '='
                         + PercentEncoding.encode(shard);
     }
 
@@ -123,7 +122,7 @@ public final class HttpApiClient implements AutoCloseable {
 
     /** Returns the URL, or the path of the admin socket. */
     public String location() {
-        return (data == null ? config().url() : data.resolve(AdminSocket.FILE)).toString();
+        return (data == null ? config().url() : data.resolve(ApiNames.SOCKET_FILE)).toString();
     }
 
     /** Returns the login. With the admin socket, its URL is the default one, which names the local host. */
@@ -326,7 +325,7 @@ public final class HttpApiClient implements AutoCloseable {
     private Reply sendToAdminSocket(Path data, String method, String path, byte[] body, Map<String, String> headers) {
         try {
             AdminSocketExchange exchange = AdminSocketClient.open(data, method, target(path), headers, body);
-            return new Reply(exchange.status(), exchange.header(ShardRequests.PARTIAL_HEADER), exchange);
+            return new Reply(exchange.status(), exchange.header(ApiNames.PARTIAL_HEADER), exchange);
         } catch (AdminSocketUnreachableException e) {
             throw new BrokerUnreachableException(String.valueOf(e.getMessage()), List.of());
         }
@@ -364,7 +363,7 @@ public final class HttpApiClient implements AutoCloseable {
                 response.body().close();
                 throw new IOException("the port is a messaging listener, which accepts only a WebSocket");
             }
-            return new Reply(response.statusCode(), response.headers().firstValue(ShardRequests.PARTIAL_HEADER),
+            return new Reply(response.statusCode(), response.headers().firstValue(ApiNames.PARTIAL_HEADER),
                     response.body());
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();

@@ -1,7 +1,7 @@
 package io.sluicemq.cli.http;
 
+import io.sluicemq.adminapi.ApiNames;
 import io.sluicemq.base.option.HostPort;
-import io.sluicemq.management.AdminSocket;
 import java.io.IOException;
 import java.net.URI;
 import java.net.URISyntaxException;
@@ -63,7 +63,7 @@ record HttpClientConfigResolver(
             return null;
         }
         Path directory = local.get();
-        return Files.isWritable(directory.resolve(AdminSocket.FILE)) ? directory : null;
+        return Files.isWritable(directory.resolve(ApiNames.SOCKET_FILE)) ? directory : null;
     }
 
     private boolean isAnySet(String... variables) {

@@ -2,11 +2,11 @@ package io.sluicemq.importer.standin;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
+import io.sluicemq.adminclient.AdminSocketClient;
+import io.sluicemq.adminclient.AdminSocketExchange;
+import io.sluicemq.adminclient.AdminSocketUnreachableException;
 import io.sluicemq.base.PercentEncoding;
 import io.sluicemq.importer.RabbitMqImageTranslator;
-import io.sluicemq.management.AdminSocketClient;
-import io.sluicemq.management.AdminSocketExchange;
-import io.sluicemq.management.AdminSocketUnreachableException;
 import io.sluicemq.server.StartupHook;
 import io.sluicemq.server.StartupHook.Reply;
 import java.io.IOException;

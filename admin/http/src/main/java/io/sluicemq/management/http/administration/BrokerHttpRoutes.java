@@ -1,5 +1,6 @@
 package io.sluicemq.management.http.administration;
 
+import io.sluicemq.adminapi.ApiException;
 import io.sluicemq.adminapi.EmptyBody;
 import io.sluicemq.adminapi.RequestBinder;
 import io.sluicemq.adminapi.administration.CompactionInfo;
@@ -22,7 +23,6 @@ import io.sluicemq.api.link.LinkState;
 import io.sluicemq.api.shard.Placement;
 import io.sluicemq.api.topology.TopologyOperations.ExchangeSpec;
 import io.sluicemq.base.ImmutableCopy;
-import io.sluicemq.management.http.route.ApiException;
 import io.sluicemq.management.http.route.ApiRequest;
 import io.sluicemq.management.http.route.HttpRoute;
 import io.sluicemq.management.http.route.RouteRole;

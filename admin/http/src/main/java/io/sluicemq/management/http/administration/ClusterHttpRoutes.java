@@ -1,5 +1,6 @@
 package io.sluicemq.management.http.administration;
 
+import io.sluicemq.adminapi.ApiException;
 import io.sluicemq.adminapi.administration.ClusterInfo;
 import io.sluicemq.adminapi.administration.ClusterNodeRequest;
 import io.sluicemq.adminapi.administration.PendingClusterChange;
@@ -8,7 +9,6 @@ import io.sluicemq.api.admin.ClusterAdmin;
 import io.sluicemq.api.admin.ServerAdmin;
 import io.sluicemq.base.AuditLogger;
 import io.sluicemq.base.LogEvent;
-import io.sluicemq.management.http.route.ApiException;
 import io.sluicemq.management.http.route.ApiRequest;
 import io.sluicemq.management.http.route.ApiResponse;
 import io.sluicemq.management.http.route.HttpRoute;

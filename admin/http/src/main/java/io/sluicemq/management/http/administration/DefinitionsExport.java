@@ -1,5 +1,6 @@
 package io.sluicemq.management.http.administration;
 
+import io.sluicemq.adminapi.ApiJson;
 import io.sluicemq.adminapi.RecordJson;
 import io.sluicemq.adminapi.administration.AccountInfo;
 import io.sluicemq.adminapi.administration.AddressOverride;
@@ -27,7 +28,6 @@ import io.sluicemq.api.users.AdminRole;
 import io.sluicemq.api.users.UserView;
 import io.sluicemq.management.http.resource.AddressHttpRoutes;
 import io.sluicemq.management.http.resource.ExchangeHttpRoutes;
-import io.sluicemq.management.http.route.ApiJson;
 import io.sluicemq.management.http.route.ApiRequest;
 import io.sluicemq.management.http.route.ShardRequests;
 import java.nio.charset.StandardCharsets;

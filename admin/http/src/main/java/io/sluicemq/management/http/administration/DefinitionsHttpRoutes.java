@@ -1,12 +1,12 @@
 package io.sluicemq.management.http.administration;
 
+import io.sluicemq.adminapi.ApiException;
 import io.sluicemq.adminapi.administration.DefinitionsDocument;
 import io.sluicemq.adminapi.administration.ImportWarnings;
 import io.sluicemq.adminapi.administration.ParameterInfo;
 import io.sluicemq.api.admin.BrokerAdmin;
 import io.sluicemq.api.admin.ServerAdmin;
 import io.sluicemq.base.resource.Resource;
-import io.sluicemq.management.http.route.ApiException;
 import io.sluicemq.management.http.route.ApiRequest;
 import io.sluicemq.management.http.route.HttpRoute;
 import io.sluicemq.management.http.route.ManagementShares.Lease;

@@ -3,6 +3,8 @@ package io.sluicemq.management.http.administration;
 import static java.util.Objects.requireNonNull;
 
 import io.sluicemq.adminapi.ApiError;
+import io.sluicemq.adminapi.ApiException;
+import io.sluicemq.adminapi.ApiJson;
 import io.sluicemq.adminapi.RecordJson;
 import io.sluicemq.adminapi.RequestBinder;
 import io.sluicemq.adminapi.administration.AddressOverride;
@@ -39,8 +41,6 @@ import io.sluicemq.base.LogEvent;
 import io.sluicemq.management.http.resource.AddressHttpRoutes;
 import io.sluicemq.management.http.resource.ExchangeHttpRoutes;
 import io.sluicemq.management.http.resource.QueueHttpRoutes;
-import io.sluicemq.management.http.route.ApiException;
-import io.sluicemq.management.http.route.ApiJson;
 import io.sluicemq.management.http.route.ApiRequest;
 import io.sluicemq.management.http.route.ApiResponse;
 import io.sluicemq.management.http.route.ShardRequests;

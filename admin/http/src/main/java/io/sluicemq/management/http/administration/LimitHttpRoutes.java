@@ -1,5 +1,6 @@
 package io.sluicemq.management.http.administration;
 
+import io.sluicemq.adminapi.ApiException;
 import io.sluicemq.adminapi.administration.LimitRequest;
 import io.sluicemq.adminapi.administration.UserLimitsInfo;
 import io.sluicemq.adminapi.administration.VirtualHostLimitsInfo;
@@ -9,7 +10,6 @@ import io.sluicemq.api.users.UserChangeException;
 import io.sluicemq.api.users.UserLimit;
 import io.sluicemq.api.users.UserView;
 import io.sluicemq.base.Quota;
-import io.sluicemq.management.http.route.ApiException;
 import io.sluicemq.management.http.route.ApiRequest;
 import io.sluicemq.management.http.route.HttpRoute;
 import io.sluicemq.management.http.route.RouteRole;

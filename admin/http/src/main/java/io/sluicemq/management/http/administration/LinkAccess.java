@@ -1,5 +1,6 @@
 package io.sluicemq.management.http.administration;
 
+import io.sluicemq.adminapi.ApiException;
 import io.sluicemq.adminapi.EmptyBody;
 import io.sluicemq.adminapi.RecordJson;
 import io.sluicemq.api.admin.BrokerAdmin;
@@ -7,7 +8,6 @@ import io.sluicemq.api.admin.LinkEnd;
 import io.sluicemq.api.admin.LinkParameter;
 import io.sluicemq.api.admin.ServerAdmin;
 import io.sluicemq.api.shard.Placement;
-import io.sluicemq.management.http.route.ApiException;
 import io.sluicemq.management.http.route.ApiRequest;
 import io.sluicemq.management.http.route.HttpRoute;
 import io.sluicemq.management.http.route.RouteAccess;

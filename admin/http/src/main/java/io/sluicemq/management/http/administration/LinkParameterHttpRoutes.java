@@ -1,12 +1,12 @@
 package io.sluicemq.management.http.administration;
 
+import io.sluicemq.adminapi.ApiException;
+import io.sluicemq.adminapi.ApiJson;
 import io.sluicemq.adminapi.administration.ParameterInfo;
 import io.sluicemq.adminapi.administration.ParameterRequest;
 import io.sluicemq.api.admin.LinkParameter;
 import io.sluicemq.api.admin.ProvisioningAdmin;
 import io.sluicemq.api.admin.ServerAdmin;
-import io.sluicemq.management.http.route.ApiException;
-import io.sluicemq.management.http.route.ApiJson;
 import io.sluicemq.management.http.route.ApiRequest;
 import io.sluicemq.management.http.route.HttpRoute;
 import io.sluicemq.management.http.route.RouteRole;

@@ -3,6 +3,7 @@ package io.sluicemq.management.http.administration;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import com.sun.management.UnixOperatingSystemMXBean;
+import io.sluicemq.adminapi.ApiException;
 import io.sluicemq.adminapi.administration.ClusterName;
 import io.sluicemq.adminapi.administration.FeatureFlagInfo;
 import io.sluicemq.adminapi.administration.NodeInfo;
@@ -12,7 +13,6 @@ import io.sluicemq.api.admin.NotReadyReason;
 import io.sluicemq.api.admin.ResourceAlarmView;
 import io.sluicemq.api.admin.ServerAdmin;
 import io.sluicemq.api.admin.ServerMetricsSnapshot;
-import io.sluicemq.management.http.route.ApiException;
 import io.sluicemq.management.http.route.ApiRequest;
 import io.sluicemq.management.http.route.ApiResponse;
 import io.sluicemq.management.http.route.HttpRoute;

@@ -1,5 +1,7 @@
 package io.sluicemq.management.http.administration;
 
+import io.sluicemq.adminapi.ApiException;
+import io.sluicemq.adminapi.ApiJson;
 import io.sluicemq.adminapi.administration.PolicyInfo;
 import io.sluicemq.adminapi.administration.PolicyRequest;
 import io.sluicemq.api.admin.PolicyDefinition;
@@ -8,8 +10,6 @@ import io.sluicemq.api.admin.ServerAdmin;
 import io.sluicemq.api.auth.Permission;
 import io.sluicemq.api.auth.VirtualHostPermissions;
 import io.sluicemq.api.users.AdminRole;
-import io.sluicemq.management.http.route.ApiException;
-import io.sluicemq.management.http.route.ApiJson;
 import io.sluicemq.management.http.route.ApiRequest;
 import io.sluicemq.management.http.route.HttpRoute;
 import io.sluicemq.management.http.route.RouteRole;

@@ -1,5 +1,6 @@
 package io.sluicemq.management.http.administration;
 
+import io.sluicemq.adminapi.ApiException;
 import io.sluicemq.adminapi.administration.AccessVerdict;
 import io.sluicemq.adminapi.administration.AccountInfo;
 import io.sluicemq.adminapi.administration.GroupRequest;
@@ -18,7 +19,6 @@ import io.sluicemq.api.users.UserDirectory;
 import io.sluicemq.api.users.UserLimit;
 import io.sluicemq.api.users.UserView;
 import io.sluicemq.base.Quota;
-import io.sluicemq.management.http.route.ApiException;
 import io.sluicemq.management.http.route.ApiRequest;
 import io.sluicemq.management.http.route.HttpRoute;
 import io.sluicemq.management.http.route.RouteRole;

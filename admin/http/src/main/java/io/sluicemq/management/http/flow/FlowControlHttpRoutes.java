@@ -1,5 +1,7 @@
 package io.sluicemq.management.http.flow;
 
+import io.sluicemq.adminapi.ApiException;
+import io.sluicemq.adminapi.ApiJson;
 import io.sluicemq.adminapi.administration.AddressOverride;
 import io.sluicemq.adminapi.administration.ReloadOutcome;
 import io.sluicemq.adminapi.flow.AddressInfo;
@@ -21,8 +23,6 @@ import io.sluicemq.api.admin.ResourceAlarmView;
 import io.sluicemq.api.admin.ResourceHolderView;
 import io.sluicemq.api.admin.ServerAdmin;
 import io.sluicemq.api.shard.ShardAdmin;
-import io.sluicemq.management.http.route.ApiException;
-import io.sluicemq.management.http.route.ApiJson;
 import io.sluicemq.management.http.route.ApiRequest;
 import io.sluicemq.management.http.route.ApiResponse;
 import io.sluicemq.management.http.route.HttpRoute;

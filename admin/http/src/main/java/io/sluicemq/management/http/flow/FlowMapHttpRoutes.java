@@ -1,5 +1,7 @@
 package io.sluicemq.management.http.flow;
 
+import io.sluicemq.adminapi.ApiException;
+import io.sluicemq.adminapi.ApiJson;
 import io.sluicemq.adminapi.flow.AddressInfo;
 import io.sluicemq.adminapi.flow.AlarmInfo;
 import io.sluicemq.adminapi.flow.FlowMap;
@@ -21,8 +23,6 @@ import io.sluicemq.api.topology.TopologyOperations.BindingSpec;
 import io.sluicemq.base.KeyOrder;
 import io.sluicemq.base.MixedKeyMap;
 import io.sluicemq.management.http.resource.ExchangeHttpRoutes;
-import io.sluicemq.management.http.route.ApiException;
-import io.sluicemq.management.http.route.ApiJson;
 import io.sluicemq.management.http.route.ApiRequest;
 import io.sluicemq.management.http.route.HttpRoute;
 import io.sluicemq.management.http.route.RouteRole;

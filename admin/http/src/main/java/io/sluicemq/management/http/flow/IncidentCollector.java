@@ -1,5 +1,6 @@
 package io.sluicemq.management.http.flow;
 
+import io.sluicemq.adminapi.ApiJson;
 import io.sluicemq.adminapi.flow.BacklogInfo;
 import io.sluicemq.adminapi.flow.ReachInfo;
 import io.sluicemq.adminapi.flow.UnroutedKeyInfo;
@@ -15,7 +16,6 @@ import io.sluicemq.api.diagnosis.Verdict.UnroutedKey;
 import io.sluicemq.base.MixedKeyMap;
 import io.sluicemq.management.http.resource.ExchangeHttpRoutes;
 import io.sluicemq.management.http.resource.RoutePreviewHttpRoutes;
-import io.sluicemq.management.http.route.ApiJson;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.Comparator;

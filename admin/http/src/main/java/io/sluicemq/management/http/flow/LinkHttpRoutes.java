@@ -1,5 +1,6 @@
 package io.sluicemq.management.http.flow;
 
+import io.sluicemq.adminapi.ApiException;
 import io.sluicemq.adminapi.flow.BacklogInfo;
 import io.sluicemq.adminapi.flow.FederationStatus;
 import io.sluicemq.adminapi.flow.LinkInfo;
@@ -11,7 +12,6 @@ import io.sluicemq.api.admin.LinkParameter;
 import io.sluicemq.api.admin.QueueDescriptor;
 import io.sluicemq.api.admin.ServerAdmin;
 import io.sluicemq.base.MixedKeyMap;
-import io.sluicemq.management.http.route.ApiException;
 import io.sluicemq.management.http.route.ApiRequest;
 import io.sluicemq.management.http.route.HttpRoute;
 import io.sluicemq.management.http.route.ListPaginator;

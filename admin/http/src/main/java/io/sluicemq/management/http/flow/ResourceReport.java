@@ -1,11 +1,11 @@
 package io.sluicemq.management.http.flow;
 
+import io.sluicemq.adminapi.ApiJson;
 import io.sluicemq.adminapi.flow.ResourceInfo;
 import io.sluicemq.base.resource.Holder;
 import io.sluicemq.base.resource.Resource;
 import io.sluicemq.base.resource.ResourceUsage;
 import io.sluicemq.base.resource.ResourceUsage.HolderUsage;
-import io.sluicemq.management.http.route.ApiJson;
 import io.sluicemq.management.http.route.ApiRequest;
 import java.util.Comparator;
 import java.util.List;

@@ -1,5 +1,6 @@
 package io.sluicemq.management.http.resource;
 
+import io.sluicemq.adminapi.ApiException;
 import io.sluicemq.adminapi.message.AddressPublishRequest;
 import io.sluicemq.adminapi.message.ExchangePublishRequest;
 import io.sluicemq.adminapi.message.PublishOutcome;
@@ -13,7 +14,6 @@ import io.sluicemq.api.topology.Destination;
 import io.sluicemq.api.topology.RoutingType;
 import io.sluicemq.api.topology.SubscriptionInfo;
 import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
-import io.sluicemq.management.http.route.ApiException;
 import io.sluicemq.management.http.route.ApiRequest;
 import io.sluicemq.management.http.route.HttpRoute;
 import io.sluicemq.management.http.route.RouteRole;

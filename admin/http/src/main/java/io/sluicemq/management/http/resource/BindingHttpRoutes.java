@@ -1,12 +1,12 @@
 package io.sluicemq.management.http.resource;
 
+import io.sluicemq.adminapi.ApiException;
+import io.sluicemq.adminapi.ApiJson;
 import io.sluicemq.adminapi.resource.BindingInfo;
 import io.sluicemq.adminapi.resource.BindingRequest;
 import io.sluicemq.api.admin.BrokerAdmin;
 import io.sluicemq.api.topology.TopologyOperations.BindingSpec;
 import io.sluicemq.base.CryptoFunctions;
-import io.sluicemq.management.http.route.ApiException;
-import io.sluicemq.management.http.route.ApiJson;
 import io.sluicemq.management.http.route.ApiRequest;
 import io.sluicemq.management.http.route.ApiResponse;
 import io.sluicemq.management.http.route.HttpRoute;

@@ -1,5 +1,7 @@
 package io.sluicemq.management.http.resource;
 
+import io.sluicemq.adminapi.ApiException;
+import io.sluicemq.adminapi.ApiJson;
 import io.sluicemq.adminapi.resource.ChannelInfo;
 import io.sluicemq.adminapi.resource.ConnectionInfo;
 import io.sluicemq.adminapi.resource.ConsumerInfo;
@@ -9,8 +11,6 @@ import io.sluicemq.api.admin.ConnectionView;
 import io.sluicemq.api.admin.ConsumerView;
 import io.sluicemq.api.session.ConnectionDetails;
 import io.sluicemq.api.users.AdminRole;
-import io.sluicemq.management.http.route.ApiException;
-import io.sluicemq.management.http.route.ApiJson;
 import io.sluicemq.management.http.route.ApiRequest;
 import io.sluicemq.management.http.route.HttpRoute;
 import io.sluicemq.management.http.route.ListPaginator;

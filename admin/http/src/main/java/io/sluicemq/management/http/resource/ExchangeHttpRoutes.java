@@ -1,5 +1,7 @@
 package io.sluicemq.management.http.resource;
 
+import io.sluicemq.adminapi.ApiException;
+import io.sluicemq.adminapi.ApiJson;
 import io.sluicemq.adminapi.message.ExchangePublishRequest;
 import io.sluicemq.adminapi.message.PublishOutcome;
 import io.sluicemq.adminapi.resource.BindingInfo;
@@ -10,8 +12,6 @@ import io.sluicemq.api.admin.BrokerAdmin;
 import io.sluicemq.api.admin.ExchangeView;
 import io.sluicemq.api.admin.ProvisioningAdmin;
 import io.sluicemq.api.topology.TopologyOperations.ExchangeSpec;
-import io.sluicemq.management.http.route.ApiException;
-import io.sluicemq.management.http.route.ApiJson;
 import io.sluicemq.management.http.route.ApiRequest;
 import io.sluicemq.management.http.route.HttpRoute;
 import io.sluicemq.management.http.route.ListPaginator;

@@ -1,5 +1,6 @@
 package io.sluicemq.management.http.resource;
 
+import io.sluicemq.adminapi.ApiException;
 import io.sluicemq.adminapi.RecordJson;
 import io.sluicemq.adminapi.message.ExportedMessage;
 import io.sluicemq.api.admin.MessageAdmin;
@@ -8,7 +9,6 @@ import io.sluicemq.api.message.DeadLetterEvent;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.message.MessageFormat;
 import io.sluicemq.api.topology.PublishDestination;
-import io.sluicemq.management.http.route.ApiException;
 import io.sluicemq.management.http.route.ApiRequest;
 import java.nio.charset.StandardCharsets;
 import java.util.Base64;

@@ -1,5 +1,7 @@
 package io.sluicemq.management.http.resource;
 
+import io.sluicemq.adminapi.ApiException;
+import io.sluicemq.adminapi.ApiJson;
 import io.sluicemq.adminapi.RecordJson;
 import io.sluicemq.adminapi.message.BrowseRequest;
 import io.sluicemq.adminapi.message.ExportContinuation;
@@ -25,8 +27,6 @@ import io.sluicemq.base.AuditLogger;
 import io.sluicemq.base.ImmutableCopy;
 import io.sluicemq.base.LogEvent;
 import io.sluicemq.base.resource.Resource;
-import io.sluicemq.management.http.route.ApiException;
-import io.sluicemq.management.http.route.ApiJson;
 import io.sluicemq.management.http.route.ApiRequest;
 import io.sluicemq.management.http.route.ApiResponse;
 import io.sluicemq.management.http.route.HttpRoute;

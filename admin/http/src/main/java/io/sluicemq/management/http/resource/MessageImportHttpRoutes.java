@@ -1,6 +1,8 @@
 package io.sluicemq.management.http.resource;
 
 import io.sluicemq.adminapi.ApiError;
+import io.sluicemq.adminapi.ApiException;
+import io.sluicemq.adminapi.ApiJson;
 import io.sluicemq.adminapi.RequestBinder;
 import io.sluicemq.adminapi.message.ExportedBody;
 import io.sluicemq.adminapi.message.ExportedMessage;
@@ -12,8 +14,6 @@ import io.sluicemq.api.message.BodyStore;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.users.AdminRole;
 import io.sluicemq.base.resource.Resource;
-import io.sluicemq.management.http.route.ApiException;
-import io.sluicemq.management.http.route.ApiJson;
 import io.sluicemq.management.http.route.ApiRequest;
 import io.sluicemq.management.http.route.ApiResponse;
 import io.sluicemq.management.http.route.HttpRoute;

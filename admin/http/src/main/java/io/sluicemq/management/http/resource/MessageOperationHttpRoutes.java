@@ -1,5 +1,7 @@
 package io.sluicemq.management.http.resource;
 
+import io.sluicemq.adminapi.ApiException;
+import io.sluicemq.adminapi.ApiJson;
 import io.sluicemq.adminapi.message.OperationInfo;
 import io.sluicemq.adminapi.message.OperationOptions;
 import io.sluicemq.adminapi.message.OperationRequest;
@@ -17,8 +19,6 @@ import io.sluicemq.api.users.AdminRole;
 import io.sluicemq.api.value.FieldValueConverter;
 import io.sluicemq.base.LogSanitizer;
 import io.sluicemq.base.resource.Resource;
-import io.sluicemq.management.http.route.ApiException;
-import io.sluicemq.management.http.route.ApiJson;
 import io.sluicemq.management.http.route.ApiRequest;
 import io.sluicemq.management.http.route.ApiResponse;
 import io.sluicemq.management.http.route.HttpRoute;

@@ -1,10 +1,10 @@
 package io.sluicemq.management.http.resource;
 
+import io.sluicemq.adminapi.ApiJson;
 import io.sluicemq.api.admin.QueueDescriptor;
 import io.sluicemq.api.topology.AddressOperations;
 import io.sluicemq.api.topology.Ownership;
 import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
-import io.sluicemq.management.http.route.ApiJson;
 import io.sluicemq.management.http.route.ApiRequest;
 import java.util.Map;
 import java.util.Set;

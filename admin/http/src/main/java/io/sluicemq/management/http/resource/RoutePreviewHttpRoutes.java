@@ -1,5 +1,7 @@
 package io.sluicemq.management.http.resource;
 
+import io.sluicemq.adminapi.ApiException;
+import io.sluicemq.adminapi.ApiJson;
 import io.sluicemq.adminapi.RequestBinder;
 import io.sluicemq.adminapi.message.ExchangePublishRequest;
 import io.sluicemq.adminapi.message.PublishProperties;
@@ -14,8 +16,6 @@ import io.sluicemq.api.topology.Destination;
 import io.sluicemq.api.topology.PublishDestination;
 import io.sluicemq.api.topology.RoutingType;
 import io.sluicemq.api.topology.SubscriptionInfo;
-import io.sluicemq.management.http.route.ApiException;
-import io.sluicemq.management.http.route.ApiJson;
 import io.sluicemq.management.http.route.ApiRequest;
 import io.sluicemq.management.http.route.HttpRoute;
 import io.sluicemq.management.http.route.RouteRole;

@@ -1,9 +1,9 @@
 package io.sluicemq.management.http.resource;
 
+import io.sluicemq.adminapi.ApiException;
 import io.sluicemq.adminapi.resource.DeletedSessions;
 import io.sluicemq.api.admin.BrokerAdmin;
 import io.sluicemq.base.option.OptionType;
-import io.sluicemq.management.http.route.ApiException;
 import io.sluicemq.management.http.route.ApiRequest;
 import io.sluicemq.management.http.route.HttpRoute;
 import io.sluicemq.management.http.route.RouteRole;

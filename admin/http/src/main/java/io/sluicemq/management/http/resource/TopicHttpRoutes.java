@@ -1,5 +1,6 @@
 package io.sluicemq.management.http.resource;
 
+import io.sluicemq.adminapi.ApiException;
 import io.sluicemq.adminapi.RecordJson;
 import io.sluicemq.adminapi.resource.DeletedSubscription;
 import io.sluicemq.adminapi.resource.MessageStats;
@@ -19,7 +20,6 @@ import io.sluicemq.api.topology.ServiceNames;
 import io.sluicemq.api.topology.SubscriptionInfo;
 import io.sluicemq.base.MixedKeyMap;
 import io.sluicemq.base.WildcardPattern;
-import io.sluicemq.management.http.route.ApiException;
 import io.sluicemq.management.http.route.ApiRequest;
 import io.sluicemq.management.http.route.HttpRoute;
 import io.sluicemq.management.http.route.ListPaginator;

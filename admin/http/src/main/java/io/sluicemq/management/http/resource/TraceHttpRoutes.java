@@ -1,5 +1,6 @@
 package io.sluicemq.management.http.resource;
 
+import io.sluicemq.adminapi.ApiException;
 import io.sluicemq.adminapi.RecordJson;
 import io.sluicemq.adminapi.RequestBinder;
 import io.sluicemq.adminapi.message.HistoryChoice;
@@ -12,7 +13,6 @@ import io.sluicemq.base.ImmutableCopy;
 import io.sluicemq.base.option.InvalidOptionValueException;
 import io.sluicemq.base.option.OptionType;
 import io.sluicemq.base.resource.Resource;
-import io.sluicemq.management.http.route.ApiException;
 import io.sluicemq.management.http.route.ApiRequest;
 import io.sluicemq.management.http.route.ApiResponse;
 import io.sluicemq.management.http.route.HttpRoute;

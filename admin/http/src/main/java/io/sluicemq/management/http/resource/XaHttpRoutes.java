@@ -1,5 +1,6 @@
 package io.sluicemq.management.http.resource;
 
+import io.sluicemq.adminapi.ApiException;
 import io.sluicemq.adminapi.resource.ResolvedBranch;
 import io.sluicemq.adminapi.resource.XaBranchInfo;
 import io.sluicemq.api.admin.BrokerAdmin;
@@ -7,7 +8,6 @@ import io.sluicemq.api.admin.XaBranchView;
 import io.sluicemq.api.admin.XaBranchView.Action;
 import io.sluicemq.api.session.XaId;
 import io.sluicemq.api.session.XaResult;
-import io.sluicemq.management.http.route.ApiException;
 import io.sluicemq.management.http.route.ApiRequest;
 import io.sluicemq.management.http.route.HttpRoute;
 import io.sluicemq.management.http.route.ListPaginator;

@@ -1,6 +1,8 @@
 package io.sluicemq.management.http.route;
 
 import io.sluicemq.adminapi.ApiError;
+import io.sluicemq.adminapi.ApiException;
+import io.sluicemq.adminapi.ApiJson;
 import io.sluicemq.adminapi.RecordJson;
 import io.sluicemq.api.admin.ClusterUnavailableException;
 import io.sluicemq.api.admin.OperationRejectedException;
@@ -162,5 +164,11 @@ public record ApiResponse(
             throw new UncheckedIOException(e);
         }
         return out.toByteArray();
+    }
+
+    /** Returns the response that reports a failed request. */
+    public static ApiResponse error(ApiException failure) {
+        ApiResponse response = error(failure.status(), failure.error(), failure.getMessage());
+        return new ApiResponse(failure.status(), response.contentType(), response.bytes(), failure.headers());
     }
 }

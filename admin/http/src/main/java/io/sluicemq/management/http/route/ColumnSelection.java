@@ -1,5 +1,7 @@
 package io.sluicemq.management.http.route;
 
+import io.sluicemq.adminapi.ApiException;
+import io.sluicemq.adminapi.ApiJson;
 import io.sluicemq.adminapi.FieldProjection;
 import io.sluicemq.adminapi.RecordJson;
 import java.util.ArrayList;

@@ -1,5 +1,6 @@
 package io.sluicemq.management.http.route;
 
+import io.sluicemq.adminapi.ApiException;
 import io.sluicemq.adminapi.EmptyBody;
 import java.util.List;
 import java.util.Set;

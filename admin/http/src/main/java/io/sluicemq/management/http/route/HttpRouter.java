@@ -1,5 +1,6 @@
 package io.sluicemq.management.http.route;
 
+import io.sluicemq.adminapi.ApiException;
 import io.sluicemq.base.PercentEncoding;
 import java.util.ArrayList;
 import java.util.HashMap;

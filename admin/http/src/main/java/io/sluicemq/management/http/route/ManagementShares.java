@@ -1,5 +1,6 @@
 package io.sluicemq.management.http.route;
 
+import io.sluicemq.adminapi.ApiException;
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.base.resource.Holder;
 import io.sluicemq.base.resource.Resource;

@@ -2,6 +2,7 @@ package io.sluicemq.management.http.route;
 
 import com.google.re2j.Pattern;
 import com.google.re2j.PatternSyntaxException;
+import io.sluicemq.adminapi.ApiException;
 import io.sluicemq.base.RegexCaseFolding;
 import io.sluicemq.base.RegexComplexity;
 import java.util.Locale;

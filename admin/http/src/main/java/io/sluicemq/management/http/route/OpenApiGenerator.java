@@ -1,6 +1,7 @@
 package io.sluicemq.management.http.route;
 
 import io.sluicemq.adminapi.ApiError;
+import io.sluicemq.adminapi.ApiJson;
 import io.sluicemq.api.users.AdminRole;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;

@@ -1,5 +1,6 @@
 package io.sluicemq.management.http.route;
 
+import io.sluicemq.adminapi.ApiException;
 import io.sluicemq.api.admin.AdminLogin;
 import io.sluicemq.api.users.AdminRole;
 

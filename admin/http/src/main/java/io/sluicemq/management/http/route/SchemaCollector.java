@@ -13,6 +13,7 @@ import com.github.victools.jsonschema.generator.SchemaGeneratorConfigBuilder;
 import com.github.victools.jsonschema.generator.SchemaVersion;
 import io.sluicemq.adminapi.AllowedRange;
 import io.sluicemq.adminapi.AllowedValues;
+import io.sluicemq.adminapi.ApiJson;
 import io.sluicemq.adminapi.JsonField;
 import io.sluicemq.adminapi.JsonTypes;
 import io.sluicemq.adminapi.ListPage;

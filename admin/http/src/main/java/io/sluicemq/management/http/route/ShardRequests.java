@@ -1,6 +1,9 @@
 package io.sluicemq.management.http.route;
 
 import io.sluicemq.adminapi.ApiError;
+import io.sluicemq.adminapi.ApiException;
+import io.sluicemq.adminapi.ApiJson;
+import io.sluicemq.adminapi.ApiNames;
 import io.sluicemq.adminapi.RecordJson;
 import io.sluicemq.api.shard.Placement;
 import io.sluicemq.api.shard.ShardNetwork;
@@ -26,12 +29,6 @@ import tools.jackson.databind.JsonNode;
 
 /** The requests that one client's request causes on the shards, and the shards that have not answered. Thread-safe. */
 public final class ShardRequests {
-
-    /** The response header that names the shards that a result lacks, each with the reason. */
-    public static final String PARTIAL_HEADER = "SluiceMQ-Partial";
-
-    /** The query parameter that restricts a request to one shard. */
-    public static final String PARAMETER = "shard";
 
     private static final Duration QUERY_TIMEOUT = Duration.ofSeconds(5);
 
@@ -79,7 +76,7 @@ public final class ShardRequests {
         this.network = network;
         this.transport = transport;
         Map<String, String> query = new LinkedHashMap<>(request.query());
-        String only = Objects.requireNonNullElse(query.remove(PARAMETER), "");
+        String only = Objects.requireNonNullElse(query.remove(ApiNames.SHARD_PARAMETER), "");
         this.origin = new Outgoing(request.method().replace("HEAD", "GET"), request.path(), query, request.body());
         String self = network.list().self();
         List<String> all = network.list().shards().stream().map(each -> each.name())
@@ -95,7 +92,7 @@ public final class ShardRequests {
         return network;
     }
 
-    /** Returns the client's request, without {@link #PARAMETER}. */
+    /** Returns the client's request, without {@link ApiNames#SHARD_PARAMETER}. */
     public Outgoing origin() {
         return origin;
     }
@@ -215,11 +212,11 @@ public final class ShardRequests {
                 503, "shard_unavailable", consequence + describeMissing().map(text -> " (" + text + ")").orElse(""));
     }
 
-    /** Adds {@link #PARTIAL_HEADER} if a shard has not answered. */
+    /** Adds {@link ApiNames#PARTIAL_HEADER} if a shard has not answered. */
     public ApiResponse mark(ApiResponse response) {
         return describeMissing().map(text -> text.replaceAll("[^\\x20-\\x7e]", "?"))
                 .map(text -> response.withHeader(
-                        PARTIAL_HEADER, text.substring(0, Math.min(text.length(), MAX_HEADER_CHARACTERS))))
+                        ApiNames.PARTIAL_HEADER, text.substring(0, Math.min(text.length(), MAX_HEADER_CHARACTERS))))
                 .orElse(response);
     }
 }

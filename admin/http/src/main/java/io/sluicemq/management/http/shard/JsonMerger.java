@@ -1,10 +1,10 @@
 package io.sluicemq.management.http.shard;
 
+import io.sluicemq.adminapi.ApiJson;
 import io.sluicemq.adminapi.JsonField;
 import io.sluicemq.adminapi.Merge;
 import io.sluicemq.adminapi.MissingShard;
 import io.sluicemq.adminapi.RecordJson;
-import io.sluicemq.management.http.route.ApiJson;
 import io.sluicemq.management.http.route.HttpRoute;
 import io.sluicemq.management.http.route.RouteContent;
 import io.sluicemq.management.http.route.ShardScope;

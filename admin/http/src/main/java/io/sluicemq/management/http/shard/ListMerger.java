@@ -1,6 +1,6 @@
 package io.sluicemq.management.http.shard;
 
-import io.sluicemq.management.http.route.ApiJson;
+import io.sluicemq.adminapi.ApiJson;
 import io.sluicemq.management.http.route.ApiRequest;
 import io.sluicemq.management.http.route.ApiResponse;
 import io.sluicemq.management.http.route.ColumnSelection;

@@ -1,5 +1,6 @@
 package io.sluicemq.management.http.shard;
 
+import io.sluicemq.adminapi.ApiException;
 import io.sluicemq.adminapi.administration.DrainInfo;
 import io.sluicemq.adminapi.administration.DrainPreviewInfo;
 import io.sluicemq.adminapi.administration.DrainRequest;
@@ -11,7 +12,6 @@ import io.sluicemq.api.admin.ServerAdmin;
 import io.sluicemq.api.shard.MoveAdmin;
 import io.sluicemq.api.shard.ShardAdmin;
 import io.sluicemq.api.shard.ShardRequestException;
-import io.sluicemq.management.http.route.ApiException;
 import io.sluicemq.management.http.route.ApiRequest;
 import io.sluicemq.management.http.route.ApiResponse;
 import io.sluicemq.management.http.route.HttpRoute;

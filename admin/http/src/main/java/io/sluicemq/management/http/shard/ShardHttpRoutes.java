@@ -2,6 +2,8 @@ package io.sluicemq.management.http.shard;
 
 import static java.util.Objects.requireNonNull;
 
+import io.sluicemq.adminapi.ApiException;
+import io.sluicemq.adminapi.ApiJson;
 import io.sluicemq.adminapi.RecordJson;
 import io.sluicemq.adminapi.administration.CatalogRecoveryRequest;
 import io.sluicemq.adminapi.administration.ShardInfo;
@@ -10,8 +12,6 @@ import io.sluicemq.api.admin.ServerAdmin;
 import io.sluicemq.api.shard.ShardAdmin;
 import io.sluicemq.api.shard.ShardList;
 import io.sluicemq.api.shard.ShardNetwork;
-import io.sluicemq.management.http.route.ApiException;
-import io.sluicemq.management.http.route.ApiJson;
 import io.sluicemq.management.http.route.ApiRequest;
 import io.sluicemq.management.http.route.ApiResponse;
 import io.sluicemq.management.http.route.HttpRoute;

@@ -1,12 +1,13 @@
 package io.sluicemq.management.http.shard;
 
+import io.sluicemq.adminapi.ApiException;
+import io.sluicemq.adminapi.ApiJson;
+import io.sluicemq.adminapi.ApiNames;
 import io.sluicemq.api.shard.Placement;
 import io.sluicemq.api.shard.ShardAdmin;
 import io.sluicemq.api.shard.ShardUnavailableException;
 import io.sluicemq.api.users.AdminRole;
 import io.sluicemq.base.resource.Resource;
-import io.sluicemq.management.http.route.ApiException;
-import io.sluicemq.management.http.route.ApiJson;
 import io.sluicemq.management.http.route.ApiRequest;
 import io.sluicemq.management.http.route.ApiResponse;
 import io.sluicemq.management.http.route.HttpRoute;
@@ -41,7 +42,7 @@ public final class ShardRules {
         return switch (route.scope()) {
             case PROCESS, CATALOG, LIMIT, ADDRESS_LIMIT, HOLDER -> route;
             default -> route.with(
-                    new HttpRoute.Parameter(ShardRequests.PARAMETER, "string", "restrict the request to this shard"));
+                    new HttpRoute.Parameter(ApiNames.SHARD_PARAMETER, "string", "restrict the request to this shard"));
         };
     }
 
@@ -82,7 +83,7 @@ public final class ShardRules {
         }
         boolean unknown = host != null && scope != ShardScope.CATALOG && call.placement(host) == null;
         if (unknown || ((scope == ShardScope.ANY || scope == ShardScope.SETTINGS) && placement == null
-                && call.query(ShardRequests.PARAMETER) == null)) {
+                && call.query(ApiNames.SHARD_PARAMETER) == null)) {
             return route.handler().handle(call);
         }
         ShardRequests shards = requests.apply(placement);
@@ -100,7 +101,7 @@ public final class ShardRules {
                 case FIRST -> onFirstShard(shards);
             });
         } catch (ApiException e) {
-            return shards.mark(e.toResponse());
+            return shards.mark(ApiResponse.error(e));
         }
     }
 

@@ -4,6 +4,7 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.sluicemq.adminapi.ApiException;
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.admin.AdminLogin;
 import io.sluicemq.api.admin.BrokerAdmin;
@@ -17,7 +18,6 @@ import io.sluicemq.api.users.AdminRole;
 import io.sluicemq.base.resource.Resource;
 import io.sluicemq.base.resource.ResourceRegistry;
 import io.sluicemq.base.resource.Share;
-import io.sluicemq.management.http.route.ApiException;
 import io.sluicemq.management.http.route.ApiRequest;
 import io.sluicemq.management.http.route.ApiResponse;
 import io.sluicemq.management.http.route.ManagementShares;

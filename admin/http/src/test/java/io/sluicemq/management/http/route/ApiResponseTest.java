@@ -2,6 +2,7 @@ package io.sluicemq.management.http.route;
 
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.sluicemq.adminapi.ApiException;
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.admin.ClusterUnavailableException;
 import io.sluicemq.api.admin.OperationRejectedException;

@@ -3,6 +3,7 @@ package io.sluicemq.management.http.route;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.sluicemq.adminapi.ApiException;
 import java.util.List;
 import java.util.Map;
 import net.jqwik.api.ForAll;
@@ -44,8 +45,8 @@ class HttpRouterTest {
     void shouldListAllowedMethods() {
         assertThatThrownBy(() -> router.find("DELETE", "/api/queues/v/x"))
                 .isInstanceOfSatisfying(ApiException.class, e -> {
-                    assertThat(e.toResponse().status()).isEqualTo(405);
-                    assertThat(e.toResponse().headers()).containsEntry("Allow", "GET, PUT");
+                    assertThat(ApiResponse.error(e).status()).isEqualTo(405);
+                    assertThat(ApiResponse.error(e).headers()).containsEntry("Allow", "GET, PUT");
                 });
         assertThat(router.find("HEAD", "/api/queues").route().method()).isEqualTo("GET");
         assertThatThrownBy(() -> get("/nothing")).isInstanceOf(ApiException.class);

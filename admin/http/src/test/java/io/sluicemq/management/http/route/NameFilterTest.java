@@ -3,6 +3,7 @@ package io.sluicemq.management.http.route;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.sluicemq.adminapi.ApiException;
 import java.util.List;
 import java.util.function.Predicate;
 import org.junit.jupiter.api.Test;

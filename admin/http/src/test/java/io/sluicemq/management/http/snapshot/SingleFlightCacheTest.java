@@ -3,8 +3,8 @@ package io.sluicemq.management.http.snapshot;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.sluicemq.adminapi.ApiException;
 import io.sluicemq.base.resource.ResourceRegistry;
-import io.sluicemq.management.http.route.ApiException;
 import io.sluicemq.management.http.route.ApiRequest;
 import io.sluicemq.management.http.route.ManagementShares;
 import java.time.Duration;

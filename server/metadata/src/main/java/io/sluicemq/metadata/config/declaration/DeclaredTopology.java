@@ -1,10 +1,10 @@
 package io.sluicemq.metadata.config.declaration;
 
+import io.sluicemq.adminapi.ApiException;
 import io.sluicemq.api.admin.PolicyDefinition;
 import io.sluicemq.api.admin.TopologyDeclarations;
 import io.sluicemq.base.option.ConfigLocation;
 import io.sluicemq.base.option.ConfigProblem;
-import io.sluicemq.management.http.route.ApiException;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;

@@ -1,8 +1,8 @@
 package io.sluicemq.metadata.config.listener;
 
+import io.sluicemq.api.admin.MetricsOptions;
 import io.sluicemq.base.option.ConfigValues;
 import io.sluicemq.base.option.HostPort;
-import io.sluicemq.management.metrics.MetricsOptions;
 import io.sluicemq.metadata.config.listener.HttpConfigKeys.MetricsAccess;
 import io.sluicemq.transport.TlsServerContext;
 import java.net.InetAddress;

@@ -1,6 +1,6 @@
-package io.sluicemq.management;
+package io.sluicemq.adminclient;
 
-import io.sluicemq.management.http.route.ShardRequests;
+import io.sluicemq.adminapi.ApiNames;
 import java.io.IOException;
 import java.net.ConnectException;
 import java.net.StandardProtocolFamily;
@@ -15,7 +15,7 @@ import tools.jackson.core.JacksonException;
 import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.json.JsonMapper;
 
-/** A blocking HTTP client for the {@link AdminSocket}, because the JDK's client cannot use Unix domain sockets. */
+/** A blocking HTTP client for the admin socket, because the JDK's client cannot use Unix domain sockets. */
 public final class AdminSocketClient {
 
     /** Longer than the broker's own timeouts, whose errors are more specific. */
@@ -56,10 +56,10 @@ public final class AdminSocketClient {
             boolean empty = exchange.status() != 200 && response.length == 0;
             return new Response(exchange.status(),
                     empty ? JSON.createObjectNode() : JSON.readValue(response, JsonNode.class),
-                    exchange.header(ShardRequests.PARTIAL_HEADER));
+                    exchange.header(ApiNames.PARTIAL_HEADER));
         } catch (IOException | JacksonException e) {
             throw new AdminSocketUnreachableException(
-                    "incomplete response from admin socket " + directory.resolve(AdminSocket.FILE), e);
+                    "incomplete response from admin socket " + directory.resolve(ApiNames.SOCKET_FILE), e);
         }
     }
 
@@ -71,7 +71,7 @@ public final class AdminSocketClient {
     public static AdminSocketExchange open(
             Path directory, String method, String target, Map<String, String> headers, byte[] body)
             throws AdminSocketUnreachableException {
-        Path file = directory.resolve(AdminSocket.FILE);
+        Path file = directory.resolve(ApiNames.SOCKET_FILE);
         if (!Files.isDirectory(directory)) {
             throw new AdminSocketUnreachableException("data directory " + directory + " not found; set it with --data",
                     null);

@@ -1,4 +1,4 @@
-package io.sluicemq.management;
+package io.sluicemq.adminclient;
 
 import org.jspecify.annotations.Nullable;
 

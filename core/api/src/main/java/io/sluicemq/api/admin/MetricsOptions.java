@@ -1,4 +1,4 @@
-package io.sluicemq.management.metrics;
+package io.sluicemq.api.admin;
 
 /**
  * Access and cardinality settings for the metrics endpoint.

@@ -1,4 +1,4 @@
-package io.sluicemq.management;
+package io.sluicemq.adminclient;
 
 import java.io.BufferedInputStream;
 import java.io.ByteArrayOutputStream;
@@ -22,7 +22,7 @@ import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
 /**
- * One HTTP/1.1 request on the {@link AdminSocket}, and the stream of its response body (RFC 9112, 6 and 7.1). A read
+ * One HTTP/1.1 request on the admin socket, and the stream of its response body (RFC 9112, 6 and 7.1). A read
  * throws an {@link IOException} if the body is truncated or the broker is silent for too long. Not thread-safe.
  */
 public final class AdminSocketExchange extends InputStream {

@@ -1,6 +1,5 @@
-package io.sluicemq.management.http.route;
+package io.sluicemq.adminapi;
 
-import io.sluicemq.adminapi.RecordJson;
 import io.sluicemq.api.value.Array;
 import io.sluicemq.api.value.Binary;
 import io.sluicemq.api.value.Symbol;
@@ -165,7 +164,7 @@ public final class ApiJson {
     }
 
     /** Converts JSON to a header or argument value. Integers become Integer or Long, other numbers Double. */
-    static @Nullable Object plain(JsonNode node) {
+    public static @Nullable Object plain(JsonNode node) {
         return switch (node.getNodeType()) {
             case STRING -> node.asString();
             case BOOLEAN -> node.asBoolean();

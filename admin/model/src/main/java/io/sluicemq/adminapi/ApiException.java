@@ -1,4 +1,4 @@
-package io.sluicemq.management.http.route;
+package io.sluicemq.adminapi;
 
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.users.UserChangeException;
@@ -55,7 +55,7 @@ public final class ApiException extends RuntimeException {
         return new ApiException(401, "not_authorised", reason);
     }
 
-    static ApiException methodNotAllowed(String allowed) {
+    public static ApiException methodNotAllowed(String allowed) {
         return new ApiException(405, "method_not_allowed", "expected one of " + allowed, Map.of("Allow", allowed));
     }
 
@@ -166,8 +166,8 @@ public final class ApiException extends RuntimeException {
         return error;
     }
 
-    public ApiResponse toResponse() {
-        ApiResponse response = ApiResponse.error(status, error, getMessage());
-        return new ApiResponse(status, response.contentType(), response.bytes(), headers);
+    /** Returns the headers that the response must carry, such as {@code Retry-After}. */
+    public Map<String, String> headers() {
+        return headers;
     }
 }
