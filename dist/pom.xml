@@ -174,7 +174,7 @@
                     <data>
                       <src>${project.build.directory}/sluicemq-${project.version}-linux.tar.gz</src>
                       <type>archive</type>
-                      <excludes>sluicemq-*/runtime/**,sluicemq-*/docs/**,sluicemq-*/*.md,sluicemq-*/LICENSE</excludes>
+                      <excludes>sluicemq-*/runtime/**,sluicemq-*/docs/**,sluicemq-*/test/**,sluicemq-*/*.md,sluicemq-*/LICENSE</excludes>
                       <mapper>
                         <type>perm</type>
                         <strip>1</strip>
@@ -184,7 +184,7 @@
                     <data>
                       <src>${project.build.directory}/sluicemq-${project.version}-linux.tar.gz</src>
                       <type>archive</type>
-                      <includes>sluicemq-*/docs/**,sluicemq-*/*.md,sluicemq-*/LICENSE</includes>
+                      <includes>sluicemq-*/docs/**,sluicemq-*/test/**,sluicemq-*/*.md,sluicemq-*/LICENSE</includes>
                       <mapper>
                         <type>perm</type>
                         <strip>1</strip>

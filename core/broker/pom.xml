@@ -71,7 +71,7 @@
       </build>
     </profile>
     <profile>
-      <!-- Writes target/pit-reports. See CONTRIBUTING.md. -->
+      <!-- Writes target/pit-reports. See test/README.md. -->
       <id>mutation</id>
       <build>
         <plugins>

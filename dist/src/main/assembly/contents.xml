@@ -78,6 +78,7 @@
         <include>README.md</include>
         <include>CHANGELOG.md</include>
         <include>CONTRIBUTING.md</include>
+        <include>test/README.md</include>
         <include>SECURITY.md</include>
         <include>THIRD-PARTY-NOTICES.md</include>
         <include>LICENSE</include>

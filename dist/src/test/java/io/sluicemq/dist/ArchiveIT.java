@@ -47,7 +47,7 @@ class ArchiveIT {
         assertThat(home.resolve("bin/sluicemq")).isExecutable();
         assertThat(home.resolve("conf/sluicemq.yaml")).isRegularFile();
         assertThat(home.resolve("docs/guides/getting-started.md")).isRegularFile();
-        for (String file : List.of("LICENSE", "README.md", "CHANGELOG.md")) {
+        for (String file : List.of("LICENSE", "README.md", "CHANGELOG.md", "test/README.md")) {
             assertThat(home.resolve(file)).isNotEmptyFile();
         }
         try (Stream<Path> files = Files.walk(home.resolve("lib")).filter(Files::isRegularFile)) {

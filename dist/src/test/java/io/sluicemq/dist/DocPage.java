@@ -26,7 +26,7 @@ record DocPage(String name, List<Block> blocks, List<String> prose) {
 
     /** Pages outside {@code docs}. */
     private static final List<String> OUTSIDE = List.of(
-            "README.md", "CONTRIBUTING.md", "CHANGELOG.md", "SECURITY.md", "THIRD-PARTY-NOTICES.md");
+            "README.md", "CONTRIBUTING.md", "CHANGELOG.md", "SECURITY.md", "THIRD-PARTY-NOTICES.md", "test/README.md");
 
     private static final List<String> DIRECTORIES = List.of(
             "docs", "docs/guides", "docs/reference", "docs/protocols", "docs/migration", "docs/internals");

@@ -15,7 +15,7 @@ import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 
-/** The rules for tests in CONTRIBUTING.md: what the default tier contains, and who starts brokers and clients. */
+/** The rules for tests in test/README.md: what the default tier contains, and who starts brokers and clients. */
 class TestRulesTest {
 
     private static final List<String> GOALS =

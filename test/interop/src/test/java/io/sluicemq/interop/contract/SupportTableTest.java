@@ -22,7 +22,7 @@ class SupportTableTest {
     private static final String INTRODUCTION = """
             # Protocol support
 
-            This table is generated from the [contract suite](../../CONTRIBUTING.md#the-contract-suite), which runs the same tests
+            This table is generated from the [contract suite](../../test/README.md#the-contract-suite), which runs the same tests
             with each real client. The full build tests each "Yes". For connection settings, see [clients](clients.md).
 
             """;
