@@ -913,8 +913,8 @@ federations:
   #placements:
     # The virtual host, one of `virtual-hosts`.
     #- virtual-host: /
-      # Its one shard. Defaults to the least loaded shard.
-      #shards: [a]
+      # Its shard, one of `members`.
+      #shard: a
   # Settings for `amqps` URLs. The peer's certificate must always match the host in the URL.
   #tls:
     # PEM file with the CAs trusted to issue the peer's certificate. If unset, the JVM's trust store.

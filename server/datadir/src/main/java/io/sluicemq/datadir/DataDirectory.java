@@ -262,18 +262,6 @@ public final class DataDirectory implements AutoCloseable {
         if (Files.exists(path.resolve("shards.json"))) {
             throw DataDirectoryException.unsupported(path, "a shard without a catalog");
         }
-        // A member's file is a copy of the replicated document, and is usually the newer of the two.
-        Path file = path.resolve(LocalShard.FILE);
-        byte[] catalog = Files.exists(file)
-                ? Files.readAllBytes(file)
-                : ClusterDirectory.storedDocuments(path).get(LocalShard.FILE);
-        List<String> partitioned = catalog == null ? List.of() : LocalShard.partitionedHosts(catalog);
-        if (!partitioned.isEmpty()) {
-            throw DataDirectoryException.unsupported(path, "the partitioned virtual hosts " + partitioned,
-                    "Start all shards with the build that wrote it, move the messages of these virtual hosts to ordinary"
-                            + " ones ('sluicemq export-messages --shard NAME' for each shard, then 'import-messages'),"
-                            + " and delete them");
-        }
     }
 
     private static String repairHint(Path path) throws IOException {

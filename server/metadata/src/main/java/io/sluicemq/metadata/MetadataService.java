@@ -166,8 +166,7 @@ public final class MetadataService implements AutoCloseable {
         }
         ObjectNode request = ApiJson.object().put("actor", actor).set("configuration", configuration);
         local.latest().placements().forEach(
-                (name, shard) -> request.withObjectProperty("placements").putObject(name).putArray("shards")
-                        .add(shard));
+                (name, shard) -> request.withObjectProperty("placements").put(name, shard));
         ObjectNode response = target.propose(request);
         response.path("applied").forEach(each -> applied.add(each.asString()));
         response.path("needRestart").forEach(each -> needRestart.add(each.asString()));
@@ -184,8 +183,7 @@ public final class MetadataService implements AutoCloseable {
             throw new IllegalArgumentException("configuration is missing from the request");
         }
         Map<String, String> placements = new HashMap<>();
-        request.path("placements").forEachEntry(
-                (name, json) -> json.path("shards").forEach(each -> placements.put(name, each.asString())));
+        request.path("placements").forEachEntry((name, shard) -> placements.put(name, shard.asString()));
         ServerConfig base = local.base(configuration);
         try {
             checkDeclarations(base);

@@ -20,13 +20,10 @@ import java.util.Map;
 import java.util.TreeMap;
 import java.util.function.ToIntFunction;
 import java.util.stream.Stream;
-import java.util.zip.ZipEntry;
-import java.util.zip.ZipInputStream;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
-import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** The broker and every offline command refuse a directory of an unreleased build, and write nothing to it. */
@@ -80,33 +77,6 @@ class UnsupportedDirectoryIT {
         makeMember(recordVersion(3));
 
         DataDirectory.open(data).close();
-    }
-
-    /** The archive has the directories of a single shard and of a cluster's member, as the previous build wrote them. */
-    @ParameterizedTest
-    @CsvSource({"shard, true", "member, true", "member, false"})
-    void shouldRefuseAPartitionedVirtualHost(String name, boolean hasCatalogFile) throws IOException {
-        try (ZipInputStream zip = new ZipInputStream(getClass().getResourceAsStream("partitioned-3.zip"))) {
-            for (ZipEntry entry = zip.getNextEntry(); entry != null; entry = zip.getNextEntry()) {
-                Files.createDirectories(temp.resolve(entry.getName()).getParent());
-                Files.copy(zip, temp.resolve(entry.getName()));
-            }
-        }
-        data = temp.resolve(name);
-        if (!hasCatalogFile) {
-            Files.delete(data.resolve("catalog.json"));
-        }
-        Path config = Files.writeString(temp.resolve("broker.yaml"), """
-                data: %s
-                shards: {name: a, secret: the secret of the shards, members: [{name: a, urls: ["amqp://127.0.0.1"]}]}
-                """.formatted(data)
-                + (name.equals("member") ? "cluster: {node: n, nodes: {n: {host: 127.0.0.1}}}" : ""));
-
-        assertRefused(SluiceMQ.builder().config(config), "the partitioned virtual hosts [jobs]", "export-messages");
-        if (name.equals("shard")) {
-            // Without a shards section, the usual advice is to delete the catalog, which would hide the partition.
-            assertRefused(SluiceMQ.builder(), "the partitioned virtual hosts [jobs]");
-        }
     }
 
     private static Map<String, byte[]> recordVersion(int version) {

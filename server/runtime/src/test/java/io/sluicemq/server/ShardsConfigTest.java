@@ -59,10 +59,10 @@ class ShardsConfigTest {
             members: | secret-file: f%n  members: | 5 | expected only one
             members: | 'tls: {min-version: "1.3"}%n  members:' | 5 | expected only amqps URLs
             amqps://b | amqp://127.0.0.1:5672 | 7 | repeats amqp://127.0.0.1:5672 of shard a
-            members: | 'placements: [{virtual-host: x}]%n  members:' | 5 | has an unknown virtual host
-            members: | 'placements: [{virtual-host: /, shards: [x]}]%n  members:' | 5 | expected names of members
-            members: | 'placements: [{virtual-host: /, shards: [a, b]}]%n  members:' | 5 | federate their queues
-            members: | 'placements: [{virtual-host: /, partitioned: true}]%n  members:' | 5 | federate their queues
+            members: | 'placements: [{virtual-host: x, shard: a}]%n  members:' | 5 | has an unknown virtual host
+            members: | 'placements: [{virtual-host: /, shard: x}]%n  members:' | 5 | expected the name of an entry of members
+            members: | 'placements: [{virtual-host: /, shard: [a, b]}]%n  members:' | 5 | shard is a list
+            members: | 'placements: [{virtual-host: /}]%n  members:' | 5 | placements[0] has no 'shard': expected
             amqps://b | amqp://b | 7 | expected amqps, or a loopback address
             amqps://b | http://b | 7 | a URL such as
             ["amqps://b"] | [] | 7 | has no urls

@@ -142,14 +142,14 @@ public final class ShardBenchmark implements Callable<Integer> {
 
     private static String shardConfig(int self, List<String> members) {
         List<String> hosts = new ArrayList<>(List.of("/"));
-        List<String> placements = new ArrayList<>(List.of("{virtual-host: /, shards: [s0]}"));
+        List<String> placements = new ArrayList<>(List.of("{virtual-host: /, shard: s0}"));
         List<String> federations = new ArrayList<>();
         for (int count = 1; count <= SHARDS; count++) {
             List<String> group = federated(count);
             for (int shard = 0; shard < count; shard++) {
                 String host = group.get(shard);
                 hosts.add(host);
-                placements.add("{virtual-host: %s, shards: [s%d]}".formatted(host, shard));
+                placements.add("{virtual-host: %s, shard: s%d}".formatted(host, shard));
                 group.subList(0, shard).forEach(other -> federations.add(
                         "{name: %1$s-%2$s, virtual-host: %1$s, remote-virtual-host: %2$s, queues: [work], duplex: true}"
                                 .formatted(host, other)));

@@ -48,7 +48,7 @@ public final class ShardedBrokers implements BrokerUnderTest {
     /** Further top-level keys, which the next start or reload writes. */
     public String yaml = "";
 
-    /** The entries of {@code shards.placements}, such as <code>{virtual-host: /, shards: a}</code>. */
+    /** The entries of {@code shards.placements}, such as <code>{virtual-host: /, shard: a}</code>. */
     public String placements = "";
 
     /** Starts nothing. */

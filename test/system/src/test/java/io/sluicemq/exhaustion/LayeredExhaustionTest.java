@@ -55,7 +55,7 @@ class LayeredExhaustionTest {
                 shards:
                   name: %%s
                   secret: the secret of this test
-                  placements: [{virtual-host: /, shards: [home]}, {virtual-host: other, shards: [home]}]
+                  placements: [{virtual-host: /, shard: home}, {virtual-host: other, shard: home}]
                   members: [{name: home, urls: ['amqp://127.0.0.1:%d']}, {name: entry, urls: ['amqp://127.0.0.1:%d']}]
                 """.formatted(homePort, entryPort);
         try (ExhaustedBroker home =

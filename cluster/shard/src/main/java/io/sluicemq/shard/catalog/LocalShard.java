@@ -68,11 +68,6 @@ public record LocalShard(
                 stored.edits, List.of(), stored.outdated);
     }
 
-    /** Returns the partitioned virtual hosts in a file of an earlier build, which {@link #parse} rejects. */
-    public static List<String> partitionedHosts(byte[] content) {
-        return CatalogJson.partitionedHosts(content);
-    }
-
     public String text() {
         return new String(
                 CatalogJson.encode(

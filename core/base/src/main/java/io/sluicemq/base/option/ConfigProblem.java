@@ -40,8 +40,6 @@ public record ConfigProblem(
         String hint = suggestion == null ? "expected " + expected : "did you mean '" + suggestion + "'?";
         if (shown.endsWith(":***")) {
             hint = "expected a space after the colon";
-        } else if (key.equals("partitioned")) {
-            hint = "partitioned virtual hosts were removed; use a virtual host on each shard, and federate their queues";
         }
         String full = prefix.isEmpty() ? shown : prefix + "." + shown;
         return new ConfigProblem(location, full, null, expected, suggestion,

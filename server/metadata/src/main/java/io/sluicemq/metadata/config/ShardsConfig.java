@@ -81,11 +81,8 @@ public record ShardsConfig(ShardList list, String secret, LinkTlsConfig tls,
     static final Option<String> VIRTUAL_HOST = Option.of(
             "virtual-host", VhostConfigKeys.HOST_NAME.type(), "The virtual host, one of `virtual-hosts`.")
             .required().example("/");
-    static final Option<List<String>> PLACED_ON = Option.of(
-            "shards",
-            OptionType.listOf(NAME.type()),
-            "Its one shard. Defaults to the least loaded shard.")
-            .example("a");
+    static final Option<String> PLACED_ON =
+            Option.of("shard", NAME.type(), "Its shard, one of `members`.").required().example("a");
     static final ConfigSectionList PLACEMENTS = new ConfigSectionList(
             "placements",
             "Where virtual hosts are created. An entry does not move a virtual host that exists.",
@@ -144,19 +141,17 @@ public record ShardsConfig(ShardList list, String secret, LinkTlsConfig tls,
         List<String> virtualHosts = settings.get(ServerConfigKeys.VIRTUAL_HOSTS);
         for (ConfigValues entry : settings.section(SHARDS).list(PLACEMENTS)) {
             String name = entry.get(VIRTUAL_HOST);
-            List<String> shards = entry.find(PLACED_ON).orElse(List.of());
+            String shard = entry.get(PLACED_ON);
             LinkConfigReader reader =
                     new LinkConfigReader(entry, "shards.placements[" + name + "]", false, problems);
             if (!virtualHosts.contains(name)) {
                 reader.report(VIRTUAL_HOST,
                         "has an unknown virtual host: " + VhostConfigKeys.hintForUnknown(name, virtualHosts));
-            } else if (!members.containsAll(shards)) {
-                reader.report(PLACED_ON, "has the shards " + shards + ": expected names of members " + members);
-            } else if (shards.size() > 1) {
+            } else if (!members.contains(shard)) {
                 reader.report(PLACED_ON,
-                        "has several shards: expected one. Use a virtual host on each shard, and federate their queues");
-            } else if (!shards.isEmpty()) {
-                placements.put(name, shards.getFirst());
+                        "has the shard '" + shard + "': expected the name of an entry of members " + members);
+            } else {
+                placements.put(name, shard);
             }
         }
         return placements;

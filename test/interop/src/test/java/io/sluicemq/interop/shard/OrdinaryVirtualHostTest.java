@@ -41,7 +41,7 @@ class OrdinaryVirtualHostTest {
     @BeforeAll
     static void start(@TempDir Path directory) throws Exception {
         shards = new ShardedBrokers(directory, "a", "b", "c");
-        shards.placements = "{virtual-host: /, shards: [b]}";
+        shards.placements = "{virtual-host: /, shard: b}";
         shards.yaml = """
                 limits: {topology-memory: 1MiB}
                 address-settings: [{match: replies, max-size-messages: 50, address-full-policy: block}]

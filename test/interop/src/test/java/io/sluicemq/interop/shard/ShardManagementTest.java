@@ -42,7 +42,7 @@ class ShardManagementTest {
     @BeforeAll
     static void start(@TempDir Path directory) throws Exception {
         shards = new ShardedBrokers(directory, "a", "b", "c");
-        shards.placements = "{virtual-host: /, shards: [c]}, {virtual-host: other, shards: [a]}";
+        shards.placements = "{virtual-host: /, shard: c}, {virtual-host: other, shard: a}";
         shards.yaml = ShardOperator.YAML + """
                 address-settings:
                   - {match: tight, max-size-messages: 2, address-full-policy: block}

@@ -388,7 +388,7 @@ class ShardMoveTest {
     void shouldDrainAndRemoveTheCatalogShard() throws Exception {
         shards = new ShardedBrokers(directory, "a", "b", "c");
         shards.yaml = ShardOperator.YAML;
-        shards.placements = "{virtual-host: /, shards: [a]}, {virtual-host: other, shards: [a]}";
+        shards.placements = "{virtual-host: /, shard: a}, {virtual-host: other, shard: a}";
         shards.startAll();
         operator = new ShardOperator(shards, "c", "guest");
         publish(declare("a", "q", Map.of()), "q", PERSISTENT, "kept");

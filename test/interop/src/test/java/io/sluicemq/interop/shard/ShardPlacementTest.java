@@ -33,7 +33,7 @@ class ShardPlacementTest {
     @BeforeEach
     void start(@TempDir Path directory) throws Exception {
         shards = new ShardedBrokers(directory, "a", "b", "c");
-        shards.placements = "{virtual-host: /, shards: [b]}";
+        shards.placements = "{virtual-host: /, shard: b}";
         shards.yaml = ShardOperator.YAML + """
                 address-settings: [{match: tight, max-size-messages: 2, address-full-policy: block}]
                 declarations: [{virtual-host: /, queues: [{name: declared}]}]

@@ -236,7 +236,7 @@ class ShardRecoveryTest {
     @ValueSource(strings = {"a", "c"})
     void shouldStopRemovedShardsThatAreEachOthersWitnesses(String survivor) throws Exception {
         shards.yaml = shards.yaml.replace("[a, b, c]", "[/]");
-        shards.placements = "{virtual-host: /, shards: [" + survivor + "]}";
+        shards.placements = "{virtual-host: /, shard: " + survivor + "}";
         shards.startAll();
         assertThat(at("b").send("PUT", "/api/vhosts/b", "{\"shards\":[\"b\"]}").statusCode()).isEqualTo(201);
         List<String> lost = ALL.stream().filter(name -> !name.equals(survivor)).toList();

@@ -94,7 +94,7 @@ class ShardVerificationTest {
 
     @Test
     void shouldAddAShardTransferTheCatalogAndRemoveAnEmptyShard() throws Exception {
-        shards.placements = "{virtual-host: /, shards: [c]}";
+        shards.placements = "{virtual-host: /, shard: c}";
         start("a", "b", "c");
         shards.placements = "";
         shards.stop("c");

@@ -109,7 +109,7 @@ class VirtualHostLinkTest {
     void shouldFollowTheMovesOfBothEndsAndTransferEachMessageOnce() throws Exception {
         shards = new ShardedBrokers(directory, "a", "b");
         shards.yaml = BRIDGE;
-        shards.placements = "{virtual-host: /, shards: [a]}, {virtual-host: other, shards: [a]}";
+        shards.placements = "{virtual-host: /, shard: a}, {virtual-host: other, shard: a}";
         shards.startAll();
         int sent = 0;
 
@@ -133,7 +133,7 @@ class VirtualHostLinkTest {
     void shouldReportAnUnavailableShardAndResume() throws Exception {
         shards = new ShardedBrokers(directory, "a", "b");
         shards.yaml = BRIDGE;
-        shards.placements = "{virtual-host: /, shards: [a]}, {virtual-host: other, shards: [b]}";
+        shards.placements = "{virtual-host: /, shard: a}, {virtual-host: other, shard: b}";
         shards.startAll();
         shards.stop("b");
 
@@ -151,7 +151,7 @@ class VirtualHostLinkTest {
     void shouldSpreadSlowJobsEvenlyOverThreeShards(boolean jmsWorkers) throws Exception {
         shards = new ShardedBrokers(directory, "a", "b", "c");
         shards.placements =
-                "{virtual-host: a, shards: [a]}, {virtual-host: b, shards: [b]}, {virtual-host: c, shards: [c]}";
+                "{virtual-host: a, shard: a}, {virtual-host: b, shard: b}, {virtual-host: c, shard: c}";
         shards.yaml = """
                 virtual-hosts: [a, b, c]
                 federations:

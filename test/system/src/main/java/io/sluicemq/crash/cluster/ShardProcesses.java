@@ -115,10 +115,10 @@ final class ShardProcesses {
                       name: %4$s
                       secret: the secret of the campaign
                       placements:
-                        - {virtual-host: /, shards: [%5$s]}
-                        - {virtual-host: %1$s, shards: [%6$s]}
-                        - {virtual-host: %2$s, shards: [%6$s]}
-                        - {virtual-host: %8$s, shards: [%5$s]}
+                        - {virtual-host: /, shard: %5$s}
+                        - {virtual-host: %1$s, shard: %6$s}
+                        - {virtual-host: %2$s, shard: %6$s}
+                        - {virtual-host: %8$s, shard: %5$s}
                       members:
                     %7$s""".formatted(ORDINARY, FEDERATED, declarations,
                     cluster.nodes.contains(process) ? GROUP : process, GROUP, singles.getFirst(), members, INTAKE));
