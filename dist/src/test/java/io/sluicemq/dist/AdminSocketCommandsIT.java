@@ -2,7 +2,7 @@ package io.sluicemq.dist;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.sluicemq.server.SluiceMQ;
+import io.sluicemq.server.InternalBroker;
 import java.io.PrintWriter;
 import java.io.StringWriter;
 import java.nio.file.Files;
@@ -23,12 +23,12 @@ class AdminSocketCommandsIT {
     private final StringWriter out = new StringWriter();
     private final StringWriter err = new StringWriter();
     private Path file;
-    private SluiceMQ broker;
+    private InternalBroker broker;
 
     @BeforeEach
     void start() throws Exception {
         file = Files.writeString(dir.resolve("broker.yaml"), "io-threads: 1\n");
-        broker = SluiceMQ.builder().config(file).port(0).data(dir.resolve("d")).start();
+        broker = InternalBroker.builder().config(file).port(0).data(dir.resolve("d")).start();
     }
 
     @AfterEach
@@ -99,7 +99,7 @@ class AdminSocketCommandsIT {
         assertThat(run("reload")).isZero();
         broker.stop();
         Files.writeString(file, declaration.formatted(2));
-        broker = SluiceMQ.builder().config(file).port(0).data(dir.resolve("d")).start();
+        broker = InternalBroker.builder().config(file).port(0).data(dir.resolve("d")).start();
 
         assertThat(run("reload")).isOne();
 

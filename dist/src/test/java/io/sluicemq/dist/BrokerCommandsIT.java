@@ -9,7 +9,7 @@ import com.rabbitmq.client.Connection;
 import com.rabbitmq.client.ConnectionFactory;
 import com.rabbitmq.client.impl.NetworkConnection;
 import io.sluicemq.api.admin.BrokerEvent;
-import io.sluicemq.server.SluiceMQ;
+import io.sluicemq.server.InternalBroker;
 import io.sluicemq.testkit.RefusingPort;
 import java.io.ByteArrayInputStream;
 import java.io.IOException;
@@ -44,7 +44,7 @@ class BrokerCommandsIT {
     @TempDir
     Path dir;
 
-    private SluiceMQ broker;
+    private InternalBroker broker;
     private InProcessCli shell;
 
     @BeforeEach
@@ -66,7 +66,7 @@ class BrokerCommandsIT {
                     role: operator
                     permissions: [{virtual-host: /, configure: [mine], write: [mine], read: [mine]}]
                 """);
-        broker = SluiceMQ.builder()
+        broker = InternalBroker.builder()
                 .config(config).port(0).httpPort(0).data(dir.resolve("d"))
                 .start();
         shell = InProcessCli.of(broker);

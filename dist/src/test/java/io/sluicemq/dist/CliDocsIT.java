@@ -7,7 +7,7 @@ import static org.junit.jupiter.api.Assumptions.assumeTrue;
 import com.rabbitmq.client.Connection;
 import com.rabbitmq.client.ConnectionFactory;
 import com.rabbitmq.client.impl.NetworkConnection;
-import io.sluicemq.server.SluiceMQ;
+import io.sluicemq.server.InternalBroker;
 import java.io.ByteArrayInputStream;
 import java.io.InputStream;
 import java.nio.charset.StandardCharsets;
@@ -65,7 +65,7 @@ class CliDocsIT {
                   - {name: guest, password: guest, role: administrator}
                   - {name: ann, password: espresso, role: monitor}
                 """);
-        try (SluiceMQ broker = SluiceMQ.builder().config(config).port(0).httpPort(0).start()) {
+        try (InternalBroker broker = InternalBroker.builder().config(config).port(0).httpPort(0).start()) {
             InProcessCli shell = InProcessCli.of(broker);
             prepare(shell);
             Connection connection = connection(broker); // the page closes it
@@ -105,7 +105,7 @@ class CliDocsIT {
         shell.runOk("declare", "binding", "amq.topic", "audit", "--key", "prices.eur");
     }
 
-    private static Connection connection(SluiceMQ broker) throws Exception {
+    private static Connection connection(InternalBroker broker) throws Exception {
         ConnectionFactory factory = new ConnectionFactory();
         factory.setHost("127.0.0.1");
         factory.setPort(broker.amqpPort());

@@ -6,7 +6,7 @@ import static org.awaitility.Awaitility.await;
 
 import ch.qos.logback.classic.Level;
 import io.sluicemq.api.users.UserView;
-import io.sluicemq.server.SluiceMQ;
+import io.sluicemq.server.InternalBroker;
 import io.sluicemq.testkit.FreePorts;
 import io.sluicemq.testkit.LogCapture;
 import java.io.IOException;
@@ -38,7 +38,7 @@ class ClusterCommandsIT {
     @TempDir
     Path dir;
 
-    private final Map<String, SluiceMQ> nodes = new HashMap<>();
+    private final Map<String, InternalBroker> nodes = new HashMap<>();
     private final HttpClient http = HttpClient.newHttpClient();
     private final StringBuilder addresses = new StringBuilder();
 
@@ -56,7 +56,7 @@ class ClusterCommandsIT {
     @AfterEach
     void stop() {
         http.close();
-        nodes.values().forEach(SluiceMQ::close);
+        nodes.values().forEach(InternalBroker::close);
     }
 
     private Path configure(String name, String yaml) throws IOException {
@@ -69,7 +69,7 @@ class ClusterCommandsIT {
     }
 
     private void start(String name, Path file) {
-        nodes.put(name, SluiceMQ.builder().config(file).data(dir.resolve(name)).port(0).httpPort(0).start());
+        nodes.put(name, InternalBroker.builder().config(file).data(dir.resolve(name)).port(0).httpPort(0).start());
     }
 
     private String local(String node, int exitCode, String command) {

@@ -4,7 +4,7 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.sluicemq.cli.text.JsonYamlCodec;
-import io.sluicemq.server.SluiceMQ;
+import io.sluicemq.server.InternalBroker;
 import io.sluicemq.store.disk.RecordVersion;
 import io.sluicemq.testkit.Checkout;
 import java.io.IOException;
@@ -58,7 +58,7 @@ class CompatibilityIT {
 
     @Test
     void shouldKeepTheHttpApi() throws IOException {
-        try (SluiceMQ broker = SluiceMQ.builder().port(0).httpPort(0).ioThreads(1).start()) {
+        try (InternalBroker broker = InternalBroker.builder().port(0).httpPort(0).ioThreads(1).start()) {
             URLConnection request =
                     URI.create(broker.httpUri().orElseThrow() + "/api/openapi.json").toURL().openConnection();
             request.setRequestProperty("Authorization",
@@ -102,7 +102,7 @@ class CompatibilityIT {
         // Nothing can listen on port 0, whereas another test could take a port that was free.
         add.accept("status of an unreachable broker", new InProcessCli("http://127.0.0.1:0").run("status"));
         add.accept("a request to an unreachable broker", new InProcessCli("http://127.0.0.1:0").run("get", "queues"));
-        try (SluiceMQ broker = SluiceMQ.builder().port(0).httpPort(0).ioThreads(1).start()) {
+        try (InternalBroker broker = InternalBroker.builder().port(0).httpPort(0).ioThreads(1).start()) {
             InProcessCli shell = InProcessCli.of(broker);
             add.accept("a successful request", shell.run("declare", "queue", "q"));
             add.accept("a request for a missing queue", shell.run("get", "queue", "missing"));

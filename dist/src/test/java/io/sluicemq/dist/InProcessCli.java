@@ -2,7 +2,7 @@ package io.sluicemq.dist;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.sluicemq.server.SluiceMQ;
+import io.sluicemq.server.InternalBroker;
 import java.io.ByteArrayOutputStream;
 import java.io.PrintStream;
 import java.io.PrintWriter;
@@ -27,7 +27,7 @@ final class InProcessCli {
         this.access = List.of("--url", url);
     }
 
-    static InProcessCli of(SluiceMQ broker) {
+    static InProcessCli of(InternalBroker broker) {
         return new InProcessCli(broker.httpUri().orElseThrow());
     }
 

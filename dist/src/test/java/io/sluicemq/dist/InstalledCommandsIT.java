@@ -2,7 +2,7 @@ package io.sluicemq.dist;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.sluicemq.server.SluiceMQ;
+import io.sluicemq.server.InternalBroker;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.HashMap;
@@ -40,7 +40,7 @@ class InstalledCommandsIT {
         Files.writeString(config, "io-threads: 1");
         run(0, "user add ann --no-password");
         assertThat(data.resolve("users.yaml")).exists();
-        try (SluiceMQ _ = SluiceMQ.builder().config(config).data(data).port(0).start()) {
+        try (InternalBroker _ = InternalBroker.builder().config(config).data(data).port(0).start()) {
             Files.writeString(config, "io-threads: many");
             assertThat(run(0, "why")).contains("No producer is blocked");
             assertThat(run(2, "config check")).contains(config + ":1:");
@@ -59,7 +59,7 @@ class InstalledCommandsIT {
         assertThat(config.resolveSibling("u.yaml")).content().contains("\"ann\"").doesNotContain("\"bob\"");
         run(0, "config check");
 
-        SluiceMQ.builder().data(data).port(0).start().close();
+        InternalBroker.builder().data(data).port(0).start().close();
         run(0, "journal verify");
         run(0, "backup copy");
         assertThat(root.resolve("copy/users.yaml")).hasSameBinaryContentAs(config.resolveSibling("u.yaml"));
@@ -90,7 +90,7 @@ class InstalledCommandsIT {
         environment.putAll(Map.of(
                 "SLUICEMQ_CONFIG", file.toString(), "SLUICEMQ_USER", "ann", "SLUICEMQ_PASSWORD_FILE", "secret"));
         assertThat(run(3, "status")).contains("pod not found");
-        try (SluiceMQ _ = SluiceMQ.builder().config(file).port(0).start()) {
+        try (InternalBroker _ = InternalBroker.builder().config(file).port(0).start()) {
             run(0, "user add ann --all --password-file secret");
             run(0, "declare queue orders");
             run(0, "send orders tea");

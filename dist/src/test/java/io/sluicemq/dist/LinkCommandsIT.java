@@ -4,7 +4,7 @@ import static io.sluicemq.testkit.MetricsAssertions.awaitMetrics;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
-import io.sluicemq.server.SluiceMQ;
+import io.sluicemq.server.InternalBroker;
 import io.sluicemq.testkit.TestCertificates;
 import java.io.IOException;
 import java.io.InputStream;
@@ -35,8 +35,8 @@ class LinkCommandsIT {
 
     @Test
     void shouldFollowTheCauseIntoTheOtherBroker() throws Exception {
-        try (SluiceMQ b = start("b", PEER);
-                SluiceMQ a = start("a", bridge(b, "user: link, password: hunter2"))) {
+        try (InternalBroker b = start("b", PEER);
+                InternalBroker a = start("a", bridge(b, "user: link, password: hunter2"))) {
             InProcessCli cli = InProcessCli.of(a);
             cli.runOk("send", "q2", "hello", "--count", "10");
 
@@ -64,8 +64,8 @@ class LinkCommandsIT {
     @Test
     void shouldRecoverFromAWrongPasswordAndAMissingPermissionOnReload() throws Exception {
         Path password = Files.writeString(directory.resolve("password"), "wrong");
-        try (SluiceMQ b = start("b", PEER.replace("link: true", "link: false"));
-                SluiceMQ a = start("a", bridge(b, "user: link, password-file: '" + password + "'"))) {
+        try (InternalBroker b = start("b", PEER.replace("link: true", "link: false"));
+                InternalBroker a = start("a", bridge(b, "user: link, password-file: '" + password + "'"))) {
             InProcessCli cli = InProcessCli.of(a);
             cli.runOk("send", "q1", "hello");
             awaitOutput(cli, "get links", "refused", "check user and password");
@@ -91,15 +91,16 @@ class LinkCommandsIT {
                 certificates.key("server"));
         String ca = "ca: '" + certificates.certificate("ca") + "'";
         String listener = "listeners: {amqp: {tls: {" + files + ", client-auth: required, client-" + ca + "}}}\n";
-        try (SluiceMQ b = start("b", PEER.replace("name: link", "name: localhost") + listener);
-                SluiceMQ a = start("a", bridge(b, "tls: {" + files + ", " + ca + "}").replace("amqp:", "amqps:"))) {
+        try (InternalBroker b = start("b", PEER.replace("name: link", "name: localhost") + listener);
+                InternalBroker a =
+                        start("a", bridge(b, "tls: {" + files + ", " + ca + "}").replace("amqp:", "amqps:"))) {
             InProcessCli.of(a).runOk("send", "q1", "hello");
 
             awaitOutput(InProcessCli.of(b), "browse q1", "hello");
         }
     }
 
-    private static String bridge(SluiceMQ peer, String login) {
+    private static String bridge(InternalBroker peer, String login) {
         return """
                 virtual-hosts: [/, other]
                 users:
@@ -109,9 +110,9 @@ class LinkCommandsIT {
                 """.formatted(peer.amqpPort(), login);
     }
 
-    private SluiceMQ start(String name, String yaml) throws IOException {
+    private InternalBroker start(String name, String yaml) throws IOException {
         Path config = Files.writeString(directory.resolve(name + ".yaml"), yaml);
-        return SluiceMQ.builder().config(config).port(0).httpPort(0).ioThreads(2).start();
+        return InternalBroker.builder().config(config).port(0).httpPort(0).ioThreads(2).start();
     }
 
     private static void awaitOutput(InProcessCli cli, String command, String... expected) {
@@ -119,7 +120,7 @@ class LinkCommandsIT {
                 .untilAsserted(() -> assertThat(cli.run(command.split(" ")).out()).containsSubsequence(expected));
     }
 
-    private static String get(SluiceMQ broker, String path, String user) throws IOException {
+    private static String get(InternalBroker broker, String path, String user) throws IOException {
         var connection = URI.create(broker.httpUri().orElseThrow() + path).toURL().openConnection();
         byte[] login = (user + ":" + user).getBytes(StandardCharsets.UTF_8);
         connection.setRequestProperty("Authorization", "Basic " + Base64.getEncoder().encodeToString(login));

@@ -4,8 +4,8 @@ import static io.sluicemq.dist.InProcessCli.plain;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
+import io.sluicemq.server.InternalBroker;
 import io.sluicemq.server.ServeOptions;
-import io.sluicemq.server.SluiceMQ;
 import io.sluicemq.standby.StandbyProcess;
 import io.sluicemq.testkit.FreePorts;
 import java.nio.file.Files;
@@ -36,7 +36,7 @@ class StandbyCommandsIT {
                 """.formatted(FreePorts.next()));
         String a = directory.resolve("a").toString();
         String b = directory.resolve("b").toString();
-        try (SluiceMQ _ = SluiceMQ.builder().config(config).data(Path.of(a)).start();
+        try (InternalBroker _ = InternalBroker.builder().config(config).data(Path.of(a)).start();
                 StandbyProcess standby = StandbyProcess.start(
                         new ServeOptions(config, Path.of(b), null, null, null, List.of(), Map.of()))) {
             await().atMost(TIMEOUT).until(() -> standby.standby().status().isPresent());

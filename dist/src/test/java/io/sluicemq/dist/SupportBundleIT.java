@@ -12,7 +12,7 @@ import io.sluicemq.base.option.ConfigSectionMap;
 import io.sluicemq.base.option.Option;
 import io.sluicemq.cli.text.JsonYamlCodec;
 import io.sluicemq.metadata.config.ServerConfigKeys;
-import io.sluicemq.server.SluiceMQ;
+import io.sluicemq.server.InternalBroker;
 import io.sluicemq.testkit.FreePorts;
 import io.sluicemq.testkit.LogCapture;
 import io.sluicemq.testkit.TestCertificates;
@@ -124,7 +124,7 @@ class SupportBundleIT {
         return parts;
     }
 
-    private static void put(SluiceMQ broker, String path, String json) {
+    private static void put(InternalBroker broker, String path, String json) {
         try (HttpClient client = HttpClient.newHttpClient()) {
             var response = client.sendAsync(HttpRequest.newBuilder(URI.create(broker.httpUri().orElseThrow() + path))
                     .header("Authorization",
@@ -146,7 +146,7 @@ class SupportBundleIT {
                 certificates.keyStore("server"), certificates.trustStore(), TestCertificates.PASSWORD, HASH));
         Path data = dir.resolve("data");
         try (LogCapture log = new LogCapture();
-                SluiceMQ broker = SluiceMQ.builder().config(config).httpPort(0).data(data).start()) {
+                InternalBroker broker = InternalBroker.builder().config(config).httpPort(0).data(data).start()) {
             // A shard serves its virtual hosts only once it has applied its first catalog.
             await().atMost(Duration.ofMinutes(1))
                     .until(() -> broker.shardAdmin().map(shard -> shard.view().refusal("/") == null).orElse(true));

@@ -6,7 +6,7 @@ import static org.awaitility.Awaitility.await;
 import com.rabbitmq.client.AMQP;
 import com.rabbitmq.client.Channel;
 import com.rabbitmq.client.ConnectionFactory;
-import io.sluicemq.server.SluiceMQ;
+import io.sluicemq.server.InternalBroker;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
@@ -29,12 +29,12 @@ class TopicCommandsIT {
     @TempDir
     Path dir;
 
-    private SluiceMQ broker;
+    private InternalBroker broker;
     private InProcessCli shell;
 
     @BeforeEach
     void start() throws IOException {
-        broker = SluiceMQ.builder().config(Files.writeString(dir.resolve("broker.yaml"), "io-threads: 2\n"))
+        broker = InternalBroker.builder().config(Files.writeString(dir.resolve("broker.yaml"), "io-threads: 2\n"))
                 .port(0).httpPort(0).data(dir.resolve("data")).start();
         shell = InProcessCli.of(broker);
     }

@@ -6,7 +6,7 @@ import static org.assertj.core.api.Assertions.assertThatCode;
 import com.rabbitmq.client.ConnectionFactory;
 import io.sluicemq.api.users.UserLimit;
 import io.sluicemq.api.users.UserView;
-import io.sluicemq.server.SluiceMQ;
+import io.sluicemq.server.InternalBroker;
 import java.io.PrintWriter;
 import java.io.StringWriter;
 import java.nio.file.Files;
@@ -68,7 +68,7 @@ class UserCommandIT {
                 app: no role, no password, from loopback only
                   in /: configure nothing, write orders.#, read regex:^orders, news.*
                 """);
-        try (SluiceMQ broker = SluiceMQ.builder().port(0).data(data).start()) {
+        try (InternalBroker broker = InternalBroker.builder().port(0).data(data).start()) {
             assertThat(broker.users().list()).extracting(UserView::name).containsExactly("ann", "app");
             assertLogsIn(broker, "ann", "correct horse");
         }
@@ -78,7 +78,7 @@ class UserCommandIT {
 
     @Test
     void shouldNotifyRunningBroker() {
-        try (SluiceMQ broker = SluiceMQ.builder().port(0).data(data).start()) {
+        try (InternalBroker broker = InternalBroker.builder().port(0).data(data).start()) {
             assertThat(user("add", "app", "--no-password")).isZero();
             assertThat(out.toString()).contains("User 'app' added", "The broker on " + data + " reloaded its users.");
             assertThat(broker.users().list()).extracting(UserView::name).containsExactly("app");
@@ -106,7 +106,7 @@ class UserCommandIT {
         }
     }
 
-    private static void assertLogsIn(SluiceMQ broker, String user, String password) {
+    private static void assertLogsIn(InternalBroker broker, String user, String password) {
         ConnectionFactory factory = new ConnectionFactory();
         factory.setHost("127.0.0.1");
         factory.setPort(broker.amqpPort());
@@ -118,7 +118,7 @@ class UserCommandIT {
 
     @Test
     void shouldKeepWhatAnEditOfARunningBrokerDoesNotName() {
-        try (SluiceMQ broker = SluiceMQ.builder().port(0).data(data).start()) {
+        try (InternalBroker broker = InternalBroker.builder().port(0).data(data).start()) {
             assertThat(user("add", "ann", "--role", "monitor", "--all", "--password-file", secret.toString())).isZero();
             assertThat(user("add", "ann", "--no-password")).isEqualTo(1);
             assertThat(user("grant", "ann", "--write", "a..b")).isEqualTo(2);
@@ -134,7 +134,7 @@ class UserCommandIT {
 
     @Test
     void shouldChangeRunningBrokerOnlyThroughItsOwnUsersFile() {
-        try (SluiceMQ broker = SluiceMQ.builder().port(0).data(data).start()) {
+        try (InternalBroker broker = InternalBroker.builder().port(0).data(data).start()) {
             Path other = dir.resolve("users.yaml");
             assertThat(user("add", "other", "--no-password", "--users-file", other.toString())).isZero();
             assertThat(out.toString()).contains("is unchanged");
@@ -171,7 +171,7 @@ class UserCommandIT {
                 dir.resolve("sluicemq.yaml"), "users-file: '" + dir.resolve("elsewhere.yaml") + "'\n");
         assertThat(run("user", "add", "app", "--no-password", "--config", config.toString())).isZero();
         assertThat(dir.resolve("elsewhere.yaml")).exists();
-        try (SluiceMQ broker = SluiceMQ.builder().config(config).port(0).start()) {
+        try (InternalBroker broker = InternalBroker.builder().config(config).port(0).start()) {
             assertThat(broker.users().list()).extracting(UserView::name).containsExactly("app");
         }
     }

@@ -58,7 +58,7 @@ final class LeaderWarmUp {
 
     LeaderWarmUp(Duration responseTimeout) throws ConfigException {
         this.responseTimeout = responseTimeout;
-        this.loaded = new SluiceMQBuilder().ioThreads(2).user("temporary", password).source().read();
+        this.loaded = new InternalBrokerBuilder().ioThreads(2).user("temporary", password).source().read();
         this.config = loaded.config();
     }
 

@@ -83,8 +83,8 @@ public final class StandaloneServer {
     }
 
     /** Starts the broker that {@link #run} would run, and leaves it to the caller to stop it. */
-    public static SluiceMQ start(ServeOptions options, StartupHook hook) throws ConfigException {
-        return SluiceMQ.start(source(options).read(), hook);
+    public static InternalBroker start(ServeOptions options, StartupHook hook) throws ConfigException {
+        return InternalBroker.start(source(options).read(), hook);
     }
 
     /** Initializes the slowest libraries while the main thread reads the configuration and the journal. */
@@ -107,11 +107,11 @@ public final class StandaloneServer {
 
     private int run() {
         ServerConfig config;
-        SluiceMQ broker;
+        InternalBroker broker;
         try {
             ReloadableConfig.LoadedConfig loaded = source(options).read();
             config = loaded.config();
-            broker = SluiceMQ.start(loaded, hook);
+            broker = InternalBroker.start(loaded, hook);
         } catch (ConfigException e) {
             return e.report(err);
         } catch (StartupException | StartupHook.InvalidInputException e) {
@@ -140,7 +140,7 @@ public final class StandaloneServer {
     static final ConfigLocation OPTIONS = ConfigLocation.of("sluicemq");
 
     static ReloadableConfig source(ServeOptions options) {
-        SluiceMQBuilder builder = new SluiceMQBuilder(OPTIONS, "--");
+        InternalBrokerBuilder builder = new InternalBrokerBuilder(OPTIONS, "--");
         if (options.config() != null) {
             builder.config(options.config());
         }
@@ -174,7 +174,7 @@ public final class StandaloneServer {
     }
 
     /** @param millis the time since the JVM started */
-    static String readyLine(SluiceMQ broker, long millis) {
+    static String readyLine(InternalBroker broker, long millis) {
         String addresses = String.join(", ", broker.uris());
         Path data = broker.data().orElseThrow();
         String shown =
@@ -183,7 +183,7 @@ public final class StandaloneServer {
     }
 
     /** Handles SIGHUP; the outcome is only logged. */
-    private static void reload(SluiceMQ broker) {
+    private static void reload(InternalBroker broker) {
         try {
             broker.reloader().reload("SIGHUP");
         } catch (ConfigException e) {
@@ -195,7 +195,7 @@ public final class StandaloneServer {
         }
     }
 
-    private int stop(SluiceMQ broker) {
+    private int stop(InternalBroker broker) {
         LogEvent.BROKER_STOPPING.log(LOG, "Broker stopping");
         try {
             broker.stop();
@@ -219,7 +219,7 @@ public final class StandaloneServer {
                 + (users.size() > MAX_LOGGED_USERS ? " and " + (users.size() - MAX_LOGGED_USERS) + " more" : "");
     }
 
-    private static void logCounters(SluiceMQ broker, StatisticsLogFormatter counters) {
+    private static void logCounters(InternalBroker broker, StatisticsLogFormatter counters) {
         try {
             String line = counters.next(broker.counters(), broker.listenerCounters().values());
             if (line != null) {
@@ -233,7 +233,7 @@ public final class StandaloneServer {
         }
     }
 
-    private static int awaitFailure(SluiceMQ broker, long messageMemoryBytes) {
+    private static int awaitFailure(InternalBroker broker, long messageMemoryBytes) {
         StatisticsLogFormatter counters = new StatisticsLogFormatter(messageMemoryBytes);
         CountDownLatch failed = new CountDownLatch(1);
         broker.failure().thenAccept(reason -> failed.countDown());

@@ -1,5 +1,5 @@
 /**
- * Assembles the broker. {@link io.sluicemq.server.SluiceMQ} is the embedding API; {@link io.sluicemq.server.StandaloneServer} runs
+ * Assembles the broker. {@link io.sluicemq.server.InternalBroker} is the embedding API; {@link io.sluicemq.server.StandaloneServer} runs
  * a broker from the command line.
  */
 @NullMarked

@@ -4,7 +4,6 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.junit.jupiter.api.Assumptions.assumeFalse;
 
-import io.sluicemq.server.SluiceMQ;
 import io.sluicemq.testkit.ChildJvm;
 import java.io.IOException;
 import java.io.UncheckedIOException;

@@ -5,8 +5,8 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.sluicemq.broker.journal.MalformedRecordException;
 import io.sluicemq.cluster.storage.MemberFiles;
-import io.sluicemq.server.SluiceMQ;
-import io.sluicemq.server.SluiceMQBuilder;
+import io.sluicemq.server.InternalBroker;
+import io.sluicemq.server.InternalBrokerBuilder;
 import io.sluicemq.server.StartupException;
 import java.io.IOException;
 import java.io.PrintWriter;
@@ -38,7 +38,7 @@ class UnsupportedDirectoryIT {
     void createDirectory() throws IOException {
         data = temp.resolve("data");
         Path config = Files.writeString(temp.resolve("broker.yaml"), "storage: {segment-size: 1MiB}");
-        SluiceMQ.builder().config(config).port(0).data(data).start().close();
+        InternalBroker.builder().config(config).port(0).data(data).start().close();
         Files.delete(data.resolve("sluicemq.lock"));
     }
 
@@ -94,10 +94,10 @@ class UnsupportedDirectoryIT {
     }
 
     private void assertRefused() throws IOException {
-        assertRefused(SluiceMQ.builder(), MalformedRecordException.EXPORT_ADVICE);
+        assertRefused(InternalBroker.builder(), MalformedRecordException.EXPORT_ADVICE);
     }
 
-    private void assertRefused(SluiceMQBuilder broker, String... message) throws IOException {
+    private void assertRefused(InternalBrokerBuilder broker, String... message) throws IOException {
         Map<Path, String> before = fingerprints();
 
         assertThatThrownBy(() -> broker.port(0).data(data).start().close())

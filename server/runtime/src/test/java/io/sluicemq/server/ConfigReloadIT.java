@@ -43,7 +43,7 @@ class ConfigReloadIT {
     @Test
     void shouldApplyReloadableKeysAndListTheRest() throws Exception {
         Path file = Files.writeString(dir.resolve("a.yaml"), "limits: {heartbeat: 60s}\n");
-        try (SluiceMQ broker = SluiceMQ.builder().config(file).port(0).start()) {
+        try (InternalBroker broker = InternalBroker.builder().config(file).port(0).start()) {
             assertThat(broker.reload()).isEqualTo(new ReloadResult(file, List.of(), List.of()));
 
             Files.writeString(file, """
@@ -71,7 +71,7 @@ class ConfigReloadIT {
     void shouldReportRevertedRuntimeLimits() throws Exception {
         Path file = Files.writeString(dir.resolve("a.yaml"),
                 "address-settings: [{match: orders, max-size-messages: 10, address-full-policy: block}]\n");
-        try (SluiceMQ broker = SluiceMQ.builder().config(file).port(0).start()) {
+        try (InternalBroker broker = InternalBroker.builder().config(file).port(0).start()) {
             limitAddresses(broker, "orders", Map.of("max-size-messages", "40"));
             limitAddresses(broker, "bills", Map.of("max-size-bytes", "1MiB"));
             broker.settings().limitVirtualHost("/", "max-queues", Optional.of(5L));
@@ -101,20 +101,20 @@ class ConfigReloadIT {
         }
     }
 
-    private static void limitAddresses(SluiceMQ broker, String match, Map<String, String> limits) {
+    private static void limitAddresses(InternalBroker broker, String match, Map<String, String> limits) {
         broker.settings().define(new SettingDefinitions(Map.of(), Map.of(), Map.of(match, limits), List.of()));
     }
 
     @Test
     void shouldWarnOnceWhenAConfiguredPolicyOverridesAStoredOne() throws Exception {
         Path file = Files.writeString(dir.resolve("a.yaml"), "{}");
-        SluiceMQBuilder builder = SluiceMQ.builder().config(file).port(0).data(dir.resolve("d"));
+        InternalBrokerBuilder builder = InternalBroker.builder().config(file).port(0).data(dir.resolve("d"));
         List<PolicyDefinition> policies = Stream.of("both", "stored")
                 .map(name -> new PolicyDefinition("/", name, false, "q", "all", 0, Map.of("max-length", 1)))
                 .toList();
         String warning = "The configuration overrides the stored policy 'both' in vhost '/'";
         try (LogCapture log = new LogCapture()) {
-            try (SluiceMQ broker = builder.start()) {
+            try (InternalBroker broker = builder.start()) {
                 broker.settings().define(new SettingDefinitions(Map.of(), Map.of(), Map.of(), policies));
                 Files.writeString(file, """
                         declarations:
@@ -136,7 +136,7 @@ class ConfigReloadIT {
     @Test
     void shouldChangeNothingForInvalidFile() throws Exception {
         Path file = Files.writeString(dir.resolve("a.yaml"), "io-threads: 1\n");
-        try (SluiceMQ broker = SluiceMQ.builder().config(file).port(0).data(dir.resolve("d")).start()) {
+        try (InternalBroker broker = InternalBroker.builder().config(file).port(0).data(dir.resolve("d")).start()) {
             Files.writeString(file, "io-threads: 1\naddress-settings: [{match: a*, max-size-messages: 1}, {match: b}]");
 
             assertThatThrownBy(broker::reload)
@@ -155,7 +155,7 @@ class ConfigReloadIT {
 
     @Test
     void shouldRejectReloadWithoutFile() throws Exception {
-        try (SluiceMQ broker = SluiceMQ.builder().port(0).data(dir.resolve("d")).start()) {
+        try (InternalBroker broker = InternalBroker.builder().port(0).data(dir.resolve("d")).start()) {
             assertThatThrownBy(broker::reload)
                     .isInstanceOf(IllegalStateException.class)
                     .hasMessage("this broker was started without a configuration file");
@@ -173,7 +173,7 @@ class ConfigReloadIT {
                 .fullPolicy(AddressFullPolicy.BLOCK)
                 .resumeThresholdPercent(50)
                 .blockTimeout(Duration.ofSeconds(25));
-        try (SluiceMQ broker = SluiceMQ.builder().port(0).addressSettings(one).start()) {
+        try (InternalBroker broker = InternalBroker.builder().port(0).addressSettings(one).start()) {
             broker.addressSettings(List.of(AddressOptions.match("b").maxSizeBytes(5)));
             broker.addressSettings(List.of());
             assertThatThrownBy(() -> broker.addressSettings(List.of(one, one)))
@@ -184,14 +184,14 @@ class ConfigReloadIT {
                     .hasMessage(
                             "the call: max-size-messages of 'a' is '0': expected a whole number, or none, at least 1");
         }
-        assertThatThrownBy(() -> SluiceMQ.builder().addressSettings(one, one).start())
+        assertThatThrownBy(() -> InternalBroker.builder().addressSettings(one, one).start())
                 .isInstanceOf(StartupException.class)
                 .hasMessage("the builder: address-settings contains 'a.#' twice");
     }
 
     @Test
     void shouldApplyBuilderSettings() throws Exception {
-        var config = SluiceMQ.builder()
+        var config = InternalBroker.builder()
                 .virtualHosts("/", "orders")
                 .addressSettings(AddressOptions.match("a.#").maxSizeBytes(7).fullPolicy(AddressFullPolicy.FAIL))
                 .virtualHostLimit("orders", 1L << 30, null)
@@ -200,14 +200,14 @@ class ConfigReloadIT {
         assertThat(config.addressSettings().limitsOf("a.b").policy()).isEqualTo(AddressFullPolicy.FAIL);
         assertThat(config.addressSettings().limitsOf("a.b").maxBytes()).isEqualTo(7);
         assertThat(config.virtualHostLimits().get("orders").maxBytes()).isEqualTo(1 << 30);
-        assertThatThrownBy(() -> SluiceMQ.builder().virtualHostLimit("ordres", 5L, null).source().read().config())
+        assertThatThrownBy(() -> InternalBroker.builder().virtualHostLimit("ordres", 5L, null).source().read().config())
                 .hasMessageContaining("virtual-host-limits[0].name is 'ordres', which does not exist");
     }
 
     @Test
     void shouldServeAdminSocketWhileRunning() throws Exception {
         Path data = dir.resolve("d");
-        try (SluiceMQ broker = SluiceMQ.builder().port(0).data(data).start()) {
+        try (InternalBroker broker = InternalBroker.builder().port(0).data(data).start()) {
             assertThat(get("/api/why").json())
                     .isEqualTo(JSON.readTree("{\"addresses\": [], \"omitted\": 0, \"resource_alarm\": null,"
                             + " \"reached\": [], \"backlogs\": [], \"backlogs_omitted\": 0,"
@@ -228,7 +228,7 @@ class ConfigReloadIT {
         while (deep.toString().length() < 120) {
             deep = deep.resolve("a-rather-long-name");
         }
-        try (SluiceMQ broker = SluiceMQ.builder().port(0).data(deep).start()) {
+        try (InternalBroker broker = InternalBroker.builder().port(0).data(deep).start()) {
             assertReaches(() -> broker.counters().connections(), 0);
             assertThat(deep.resolve(ApiNames.SOCKET_FILE)).doesNotExist();
             assertThat(deep.resolve(".admin")).doesNotExist();
@@ -267,7 +267,7 @@ class ConfigReloadIT {
                   - {match: paged, max-size-messages: 12, address-full-policy: page}
                   - {match: waiting, max-size-bytes: 100000, address-full-policy: block}
                 """);
-        try (SluiceMQ broker = SluiceMQ.builder().config(file).port(0).data(dir.resolve("d")).start()) {
+        try (InternalBroker broker = InternalBroker.builder().config(file).port(0).data(dir.resolve("d")).start()) {
             ConnectionFactory factory = new ConnectionFactory();
             factory.setHost("127.0.0.1");
             factory.setPort(broker.amqpPort());

@@ -15,7 +15,7 @@ class SettingsDocumentsIT {
     @Test
     void shouldNotWriteToTheDataDirectoryAfterTheBrokerHasStopped(@TempDir Path data) {
         DocumentStore documents;
-        try (SluiceMQ broker = SluiceMQ.builder().port(0).data(data).start()) {
+        try (InternalBroker broker = InternalBroker.builder().port(0).data(data).start()) {
             documents = broker.documents();
             documents.put("document.json", "in time");
         }

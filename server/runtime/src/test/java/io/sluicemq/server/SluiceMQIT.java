@@ -41,7 +41,7 @@ class SluiceMQIT {
 
     @Test
     void shouldServeAClient() throws Exception {
-        try (SluiceMQ broker = SluiceMQ.builder().port(0).start();
+        try (InternalBroker broker = InternalBroker.builder().port(0).start();
                 Connection connection = connect(broker.amqpUri())) {
             roundTrip(connection, "hello");
 
@@ -59,8 +59,8 @@ class SluiceMQIT {
 
     @Test
     void shouldIsolateBrokersInOneProcess() throws Exception {
-        try (SluiceMQ one = SluiceMQ.builder().port(0).data(dir.resolve("one")).ioThreads(1).start();
-                SluiceMQ two = SluiceMQ.builder().port(0).data(dir.resolve("two")).ioThreads(2).start();
+        try (InternalBroker one = InternalBroker.builder().port(0).data(dir.resolve("one")).ioThreads(1).start();
+                InternalBroker two = InternalBroker.builder().port(0).data(dir.resolve("two")).ioThreads(2).start();
                 Connection toTwo = connect(two.amqpUri())) {
             roundTrip(connect(one.amqpUri()), "one");
             roundTrip(toTwo, "two");
@@ -73,7 +73,7 @@ class SluiceMQIT {
 
     @Test
     void shouldAuthenticateOnlyConfiguredUsers() throws Exception {
-        try (SluiceMQ broker = SluiceMQ.builder()
+        try (InternalBroker broker = InternalBroker.builder()
                 .port(0)
                 .virtualHosts("/", "orders & more")
                 .user("ann", "p@ss/word")
@@ -91,7 +91,7 @@ class SluiceMQIT {
 
     @Test
     void shouldEnforceLimits() throws Exception {
-        try (SluiceMQ broker = SluiceMQ.builder()
+        try (InternalBroker broker = InternalBroker.builder()
                 .port(0)
                 .limit(LimitConfigKeys.MAX_CONNECTIONS, 1)
                 .limit(LimitConfigKeys.CHANNEL_MAX, 3)
@@ -115,7 +115,7 @@ class SluiceMQIT {
 
     @Test
     void shouldCloseSilentPeerAfterHandshakeTimeout() throws Exception {
-        try (SluiceMQ broker = SluiceMQ.builder()
+        try (InternalBroker broker = InternalBroker.builder()
                 .port(0)
                 .limit(LimitConfigKeys.HANDSHAKE_TIMEOUT, Duration.ofMillis(200))
                 .start();
@@ -134,7 +134,7 @@ class SluiceMQIT {
                   second: {port: 0}
                 """);
 
-        try (SluiceMQ broker = SluiceMQ.builder().config(file).start()) {
+        try (InternalBroker broker = InternalBroker.builder().config(file).start()) {
             assertThat(broker.amqpUri()).isEqualTo("amqp://127.0.0.1:" + broker.port("first"));
             assertThat(broker.port("second")).isNotEqualTo(broker.amqpPort());
             connect("amqp://127.0.0.1:" + broker.port("second")).close();
@@ -151,7 +151,7 @@ class SluiceMQIT {
     @Test
     void shouldReportPortInUseAndUnlockDataDirectory() throws Exception {
         try (ServerSocket other = new ServerSocket(0, 1, InetAddress.getLoopbackAddress())) {
-            SluiceMQBuilder builder = SluiceMQ.builder().port(other.getLocalPort()).data(dir);
+            InternalBrokerBuilder builder = InternalBroker.builder().port(other.getLocalPort()).data(dir);
 
             assertThatThrownBy(builder::start)
                     .isInstanceOf(StartupException.class)
@@ -164,26 +164,26 @@ class SluiceMQIT {
 
     @Test
     void shouldReportUnknownHost() {
-        assertThatThrownBy(() -> SluiceMQ.builder().port(0).host("no-such-host.invalid").start())
+        assertThatThrownBy(() -> InternalBroker.builder().port(0).host("no-such-host.invalid").start())
                 .isInstanceOf(StartupException.class)
                 .hasMessage("cannot listen on no-such-host.invalid:0: unknown host name");
     }
 
     @Test
     void shouldReportDataDirectoryInUse() {
-        try (SluiceMQ broker = SluiceMQ.builder().port(0).data(dir).start()) {
+        try (InternalBroker broker = InternalBroker.builder().port(0).data(dir).start()) {
             assertThat(broker.data()).contains(dir);
-            assertThatThrownBy(() -> SluiceMQ.builder().port(0).data(dir).start())
+            assertThatThrownBy(() -> InternalBroker.builder().port(0).data(dir).start())
                     .isInstanceOf(StartupException.class)
                     .hasMessage("data directory " + dir + " is already in use by this process ("
                             + ProcessHandle.current().pid() + ") (choose another with --data)");
         }
-        SluiceMQ.builder().port(0).data(dir).start().stop();
+        InternalBroker.builder().port(0).data(dir).start().stop();
     }
 
     @Test
     void shouldReportInvalidOptionsInOneLine() {
-        SluiceMQBuilder builder = SluiceMQ.builder()
+        InternalBrokerBuilder builder = InternalBroker.builder()
                 .port(-1)
                 .ioThreads(0)
                 .user("", "x")
@@ -203,14 +203,14 @@ class SluiceMQIT {
     @Test
     void shouldWarnOnceThatRemoteClientsCannotLogIn() {
         try (LogCapture log = new LogCapture()) {
-            SluiceMQ.builder().port(0).host("0.0.0.0").start().stop();
+            InternalBroker.builder().port(0).host("0.0.0.0").start().stop();
             assertThat(log.messages(Level.WARN))
                     .containsExactly("Remote clients cannot log in: no users are configured and guest is restricted to"
                             + " loopback");
         }
         try (LogCapture log = new LogCapture()) {
-            SluiceMQ.builder().port(0).start().stop();
-            SluiceMQ.builder().port(0).host("0.0.0.0").user("ann", "secret").start().stop();
+            InternalBroker.builder().port(0).start().stop();
+            InternalBroker.builder().port(0).host("0.0.0.0").user("ann", "secret").start().stop();
             assertThat(log.messages(Level.WARN)).isEmpty();
         }
     }
@@ -219,7 +219,7 @@ class SluiceMQIT {
     void shouldRejectDuplicateUser() throws Exception {
         Path file = Files.writeString(dir.resolve("broker.yaml"), "users: [{name: ann, password: one}]");
 
-        assertThatThrownBy(() -> SluiceMQ.builder().config(file).user("ann", "two").start())
+        assertThatThrownBy(() -> InternalBroker.builder().config(file).user("ann", "two").start())
                 .isInstanceOf(StartupException.class)
                 .hasMessage("the builder: duplicate user 'ann'");
     }
@@ -229,11 +229,11 @@ class SluiceMQIT {
         ConnectionFactory factory = new ConnectionFactory();
         factory.setSaslConfig(mechanisms -> List.of(mechanisms).contains("ANONYMOUS") ? new Anonymous() : null);
 
-        try (SluiceMQ broker = SluiceMQ.builder().port(0).anonymousLogin(true).start()) {
+        try (InternalBroker broker = InternalBroker.builder().port(0).anonymousLogin(true).start()) {
             factory.setPort(broker.amqpPort());
             factory.newConnection().close();
         }
-        try (SluiceMQ broker = SluiceMQ.builder().port(0).start()) {
+        try (InternalBroker broker = InternalBroker.builder().port(0).start()) {
             factory.setPort(broker.amqpPort());
             assertThatThrownBy(factory::newConnection).isInstanceOf(IOException.class);
         }
@@ -253,7 +253,7 @@ class SluiceMQIT {
 
     @Test
     void shouldRejectOptionOfAnotherSection() {
-        assertThatThrownBy(() -> SluiceMQ.builder().limit(ServerConfigKeys.IO_THREADS, 1))
+        assertThatThrownBy(() -> InternalBroker.builder().limit(ServerConfigKeys.IO_THREADS, 1))
                 .isInstanceOf(IllegalArgumentException.class)
                 .hasMessage("io-threads is not an option of section limits");
     }
@@ -261,7 +261,7 @@ class SluiceMQIT {
     @Test
     void shouldCloseConnectionsAndReleasePortOnStop() throws Exception {
         int port = FreePorts.next();
-        SluiceMQ broker = SluiceMQ.builder().port(port).start();
+        InternalBroker broker = InternalBroker.builder().port(port).start();
         CompletableFuture<String> goodbye = new CompletableFuture<>();
         connect(broker.amqpUri()).addShutdownListener(cause -> goodbye.complete(cause.getMessage()));
 
@@ -272,14 +272,14 @@ class SluiceMQIT {
         assertThatThrownBy(broker::counters)
                 .isInstanceOf(IllegalStateException.class)
                 .hasMessage("the broker has been stopped");
-        SluiceMQ.builder().port(port).start().stop();
+        InternalBroker.builder().port(port).start().stop();
     }
 
     @Test
     void shouldNotLeakThreads() throws Exception {
         Set<Thread> before = Thread.getAllStackTraces().keySet();
 
-        try (SluiceMQ broker = SluiceMQ.builder().port(0).start();
+        try (InternalBroker broker = InternalBroker.builder().port(0).start();
                 Connection connection = connect(broker.amqpUri())) {
             roundTrip(connection, "x");
         }

@@ -223,7 +223,7 @@ class StandaloneServerIT {
 
     @Test
     void shouldLogVersionAndResourcesAtStartup() throws ConfigException {
-        ServerConfig config = SluiceMQ.builder()
+        ServerConfig config = InternalBroker.builder()
                 .ioThreads(3)
                 .virtualHosts("/", "orders")
                 .user("ann", "secret")
@@ -237,7 +237,7 @@ class StandaloneServerIT {
 
     @Test
     void shouldNameEveryAddressInTheReadyLine() throws ConfigException {
-        try (SluiceMQ broker = SluiceMQ.builder()
+        try (InternalBroker broker = InternalBroker.builder()
                 .port(0)
                 .data(dir.resolve("d"))
                 .start()) {

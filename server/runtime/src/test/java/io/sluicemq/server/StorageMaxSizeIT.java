@@ -33,7 +33,7 @@ class StorageMaxSizeIT {
 
     @Test
     void shouldBlockProducersAtMaxSizeUntilSpaceIsReclaimed() throws Exception {
-        try (SluiceMQ broker = SluiceMQ.builder()
+        try (InternalBroker broker = InternalBroker.builder()
                 .port(0)
                 .data(dir)
                 .storage(StorageConfigKeys.SEGMENT_SIZE, 1L << 20)
@@ -94,7 +94,7 @@ class StorageMaxSizeIT {
         }
     }
 
-    private static Connection connect(SluiceMQ broker) throws Exception {
+    private static Connection connect(InternalBroker broker) throws Exception {
         ConnectionFactory factory = new ConnectionFactory();
         factory.setUri(broker.amqpUri());
         factory.setAutomaticRecoveryEnabled(false);

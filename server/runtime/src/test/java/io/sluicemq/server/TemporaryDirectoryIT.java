@@ -35,7 +35,7 @@ class TemporaryDirectoryIT {
 
     @Test
     void shouldExistOnlyWhileTheBrokerRuns() {
-        try (SluiceMQ broker = SluiceMQ.builder().port(0).start()) {
+        try (InternalBroker broker = InternalBroker.builder().port(0).start()) {
             assertThat(broker.data()).isEmpty();
             assertThat(parent).isDirectoryContaining("glob:**/sluicemq-journal-*");
         }
@@ -45,7 +45,8 @@ class TemporaryDirectoryIT {
     @Test
     void shouldBeDeletedAfterAFailedStart() throws Exception {
         try (var taken = new ServerSocket(0, 1, InetAddress.getLoopbackAddress())) {
-            assertThatThrownBy(SluiceMQ.builder().port(taken.getLocalPort())::start).hasMessageContaining("in use");
+            assertThatThrownBy(InternalBroker.builder().port(taken.getLocalPort())::start)
+                    .hasMessageContaining("in use");
         }
         assertThat(parent).isEmptyDirectory();
     }
@@ -53,7 +54,7 @@ class TemporaryDirectoryIT {
     @Test
     void shouldNameTheRemedyIfItCannotBeCreated() throws Exception {
         Files.delete(parent);
-        assertThatThrownBy(SluiceMQ.builder().port(0)::start)
+        assertThatThrownBy(InternalBroker.builder().port(0)::start)
                 .isInstanceOf(StartupException.class)
                 .hasMessageContainingAll(parent.toString(), "set data", PROPERTY);
     }

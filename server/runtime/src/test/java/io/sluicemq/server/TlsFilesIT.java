@@ -62,14 +62,14 @@ class TlsFilesIT {
                 config + ":5:20: listeners.amqp.tls.certificate is '/missing.pem': expected a file with the listener's"
                         + " certificate (no such file)");
         Path other = config(certificates.certificate("server"), text);
-        assertThatThrownBy(() -> SluiceMQ.builder().config(other).source().read())
+        assertThatThrownBy(() -> InternalBroker.builder().config(other).source().read())
                 .isInstanceOf(ConfigException.class)
                 .hasMessageStartingWith(other + ":6:12: listeners.amqp.tls.key is '")
                 .hasMessageEndingWith(
                         "': expected a file with the certificate's private key (file contains no PRIVATE KEY in PEM format)");
     }
 
-    private static HttpRequest whoami(SluiceMQ broker) {
+    private static HttpRequest whoami(InternalBroker broker) {
         return HttpRequest.newBuilder(URI.create(broker.httpUri().orElseThrow() + "/api/whoami"))
                 .header("Authorization", "Basic Z3Vlc3Q6Z3Vlc3Q=")
                 .build();
@@ -91,7 +91,7 @@ class TlsFilesIT {
                     certificate: '%s'
                     key: '%s'
                 """.formatted(certificate, key));
-        try (SluiceMQ broker = SluiceMQ.builder().config(config).start();
+        try (InternalBroker broker = InternalBroker.builder().config(config).start();
                 HttpClient client = HttpClient.newBuilder().sslContext(certificates.client("server")).build()) {
             assertThat(broker.httpUri()).hasValueSatisfying(uri -> assertThat(uri).startsWith("https://127.0.0.1:"));
             assertThat(client.send(whoami(broker), HttpResponse.BodyHandlers.ofString()).body()).contains("guest");
@@ -118,7 +118,7 @@ class TlsFilesIT {
     }
 
     /** Returns the subject of the certificate presented for this TLS version. */
-    private static String peer(SluiceMQ broker, String version) throws IOException {
+    private static String peer(InternalBroker broker, String version) throws IOException {
         URI uri = URI.create(broker.httpUri().orElseThrow());
         try (SSLSocket socket = (SSLSocket) certificates.client("server").getSocketFactory()
                 .createSocket(uri.getHost(), uri.getPort())) {
@@ -129,7 +129,7 @@ class TlsFilesIT {
     }
 
     /** The timeout applies to each request, not to the connection. */
-    private static void assertActiveConnectionStaysOpen(SluiceMQ broker) throws IOException {
+    private static void assertActiveConnectionStaysOpen(InternalBroker broker) throws IOException {
         URI uri = URI.create(broker.httpUri().orElseThrow());
         try (Socket socket = certificates.client("server").getSocketFactory()
                 .createSocket(uri.getHost(), uri.getPort())) {
@@ -144,10 +144,10 @@ class TlsFilesIT {
     }
 
     private static void assertProblem(Path config, String problem) {
-        assertThatThrownBy(() -> SluiceMQ.builder().config(config).source().read())
+        assertThatThrownBy(() -> InternalBroker.builder().config(config).source().read())
                 .isInstanceOf(ConfigException.class)
                 .hasMessage(problem);
-        assertThatThrownBy(() -> SluiceMQ.builder().config(config).start()).isInstanceOf(StartupException.class);
+        assertThatThrownBy(() -> InternalBroker.builder().config(config).start()).isInstanceOf(StartupException.class);
     }
 
     @Test
@@ -155,7 +155,7 @@ class TlsFilesIT {
         Path key = certificates.key("server");
         Path config = config(certificates.certificate("server"), key);
         Files.setPosixFilePermissions(key, PosixFilePermissions.fromString("rw-r--r--"));
-        try (var log = new LogCapture(); SluiceMQ broker = SluiceMQ.builder().config(config).start()) {
+        try (var log = new LogCapture(); InternalBroker broker = InternalBroker.builder().config(config).start()) {
             assertThat(log.messages(Level.WARN))
                     .containsExactly("TLS private key " + key + " of listener amqp is world-readable");
             assertThat(broker.amqpUri()).isEqualTo("amqps://127.0.0.1:" + broker.amqpPort());
@@ -163,7 +163,7 @@ class TlsFilesIT {
             assertThat(broker.uris()).containsExactly(broker.amqpUri());
         }
         Files.setPosixFilePermissions(key, PosixFilePermissions.fromString("rw-r-----"));
-        try (var log = new LogCapture(); SluiceMQ broker = SluiceMQ.builder().config(config).start()) {
+        try (var log = new LogCapture(); InternalBroker broker = InternalBroker.builder().config(config).start()) {
             assertThat(log.messages(Level.WARN)).isEmpty();
             assertThat(broker.failedTasks()).isZero();
         }

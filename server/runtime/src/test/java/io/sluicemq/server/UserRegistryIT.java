@@ -44,14 +44,14 @@ class UserRegistryIT {
     @TempDir
     private Path dir;
 
-    private SluiceMQ broker;
+    private InternalBroker broker;
     private UserDirectory users;
     private final LogCapture log = new LogCapture();
     private final ThreadLoop loop = new ThreadLoop(0);
 
     @BeforeEach
     void start() {
-        broker = SluiceMQ.builder().port(0).data(dir.resolve("data")).start();
+        broker = InternalBroker.builder().port(0).data(dir.resolve("data")).start();
         users = broker.users();
     }
 
@@ -154,15 +154,15 @@ class UserRegistryIT {
         users.put("ann", password("pencil"), ACTOR);
         broker.stop();
         assertThat(Files.readString(dir.resolve("data/users.yaml"))).doesNotContain("pencil");
-        broker = SluiceMQ.builder().port(0).data(dir.resolve("data")).start();
+        broker = InternalBroker.builder().port(0).data(dir.resolve("data")).start();
         users = broker.users();
         assertThat(login("ann", "pencil", REMOTE)).contains("ann");
     }
 
     @Test
     void shouldNotChangeConfiguredUsers() {
-        try (SluiceMQ other =
-                SluiceMQ.builder().port(0).data(dir.resolve("other")).user("bob", "secret").start()) {
+        try (InternalBroker other =
+                InternalBroker.builder().port(0).data(dir.resolve("other")).user("bob", "secret").start()) {
             assertThat(other.users().list()).extracting(UserView::changeable).containsExactly(false);
             assertThatThrownBy(() -> other.users().remove("bob", ACTOR)).isInstanceOfSatisfying(
                     UserChangeException.class,

@@ -12,7 +12,7 @@ import io.sluicemq.broker.recovery.JournalReplayer;
 import io.sluicemq.datadir.DataDirectory;
 import io.sluicemq.datadir.DataDirectoryException;
 import io.sluicemq.metadata.config.ServerConfigKeys;
-import io.sluicemq.server.SluiceMQ;
+import io.sluicemq.server.InternalBroker;
 import io.sluicemq.server.StartupException;
 import io.sluicemq.store.JournalInspector;
 import java.io.IOException;
@@ -52,7 +52,7 @@ public final class UnreplicatedExport {
             }
             String[] hosts = Stream.concat(Stream.of(ServerConfigKeys.DEFAULT_VIRTUAL_HOST), journal.hosts().stream())
                     .distinct().toArray(String[]::new);
-            try (var _ = SluiceMQ.builder().data(site).port(0).ioThreads(1).virtualHosts(hosts).start()) {
+            try (var _ = InternalBroker.builder().data(site).port(0).ioThreads(1).virtualHosts(hosts).start()) {
                 long total = exportAll(site, from, Files.createDirectories(target), out);
                 out.println("Exported " + CountFormat.format(total, "message") + " that the other site may lack.");
             }

@@ -19,8 +19,8 @@ import io.sluicemq.cluster.net.NodeRequest;
 import io.sluicemq.cluster.net.SnapshotRead;
 import io.sluicemq.metadata.config.format.ConfigException;
 import io.sluicemq.metadata.users.UsersFile;
+import io.sluicemq.server.InternalBroker;
 import io.sluicemq.server.ServeOptions;
-import io.sluicemq.server.SluiceMQ;
 import io.sluicemq.server.StartupException;
 import io.sluicemq.standby.StandbyPromotion.Consent;
 import io.sluicemq.testkit.FreePorts;
@@ -60,7 +60,7 @@ class StandbyIT {
     @Test
     void shouldSwitchThereAsPlannedAndBackAfterALoss() throws Exception {
         configurePair("");
-        try (SluiceMQ a = serve("a"); StandbyProcess b = standby("b")) {
+        try (InternalBroker a = serve("a"); StandbyProcess b = standby("b")) {
             assertThat(publish(a, 100)).isEqualTo(100);
             awaitCopy(b);
             assertThat(promote("b", Consent.LOSSLESS)).isEqualTo(1);
@@ -70,10 +70,10 @@ class StandbyIT {
             assertThatThrownBy(() -> publish(a, 1)).isInstanceOf(IOException.class);
             assertThat(promote("b", Consent.LOSSLESS)).isZero();
         }
-        try (SluiceMQ a = serve("a")) {
+        try (InternalBroker a = serve("a")) {
             assertThatThrownBy(() -> publish(a, 1)).isInstanceOf(IOException.class);
         }
-        try (SluiceMQ b = serve("b")) {
+        try (InternalBroker b = serve("b")) {
             assertThat(publish(b, 1)).isEqualTo(106);
             try (StandbyProcess a = standby("a")) {
                 awaitCopy(a);
@@ -89,7 +89,7 @@ class StandbyIT {
         assertThat(StandbyPromotion.run(data("a"), Consent.DRY_RUN, false, new PrintWriter(report), out)).isZero();
         assertThat(report.toString()).contains("The standby is not running", "The recovery point is");
         assertThat(promote("a", Consent.ACCEPT_LOSS)).isZero();
-        try (SluiceMQ a = serve("a"); StandbyProcess b = standby("b")) {
+        try (InternalBroker a = serve("a"); StandbyProcess b = standby("b")) {
             assertThat(publish(a, 0)).isEqualTo(106);
             awaitCopy(b);
         }
@@ -123,7 +123,7 @@ class StandbyIT {
                 nodes));
         configure("b", "standby: {port: %d, %s, sources: ['127.0.0.1:%d', '127.0.0.1:%d']}"
                 .formatted(ports[8], tls, ports[6], ports[7]));
-        try (SluiceMQ x = serve("x"); SluiceMQ y = serve("y"); StandbyProcess b = standby("b")) {
+        try (InternalBroker x = serve("x"); InternalBroker y = serve("y"); StandbyProcess b = standby("b")) {
             x.cluster().orElseThrow().init();
             awaitCopy(b);
             publish(x, 40);
@@ -142,7 +142,7 @@ class StandbyIT {
             publish(y, 3);
         }
         configure("y", "standby: {port: %d, %s, sources: ['127.0.0.1:%d']}".formatted(ports[7], tls, ports[8]));
-        try (SluiceMQ b = serve("b"); StandbyProcess y = standby("y")) {
+        try (InternalBroker b = serve("b"); StandbyProcess y = standby("y")) {
             assertThat(publish(b, 0)).isEqualTo(42);
             awaitCopy(y);
         }
@@ -151,7 +151,7 @@ class StandbyIT {
         assertThat(Files.readAllLines(export.resolve("1-orders.jsonl")))
                 .filteredOn(line -> !line.startsWith("{\"body\"")).hasSizeBetween(3, 45);
         assertThat(promote("y", Consent.ACCEPT_LOSS)).isZero();
-        try (SluiceMQ y = serve("y")) {
+        try (InternalBroker y = serve("y")) {
             assertThat(publish(y, 0)).isEqualTo(42);
         }
 
@@ -164,7 +164,7 @@ class StandbyIT {
     void shouldResumeAfterAKillAndRefuseAWrongSource() throws Exception {
         configurePair("");
         Path segment = data("b").resolve("standby/log/0000000000000000.log");
-        try (SluiceMQ a = serve("a")) {
+        try (InternalBroker a = serve("a")) {
             publish(a, 2);
             try (StandbyProcess b = standby("b")) {
                 awaitCopy(b);
@@ -182,7 +182,7 @@ class StandbyIT {
         byte[] state = Files.readAllBytes(data("b").resolve("standby/state"));
         byte[] records = Files.readAllBytes(segment);
         Files.move(data("a"), data("original"));
-        try (SluiceMQ _ = serve("a")) {
+        try (InternalBroker _ = serve("a")) {
             try (StandbyProcess b = standby("b")) {
                 await().atMost(TIMEOUT).until(() -> b.standby().problems().toString().contains("wrong source"));
             }
@@ -194,7 +194,7 @@ class StandbyIT {
                 assertThat(promote("b", Consent.ACCEPT_LOSS)).isEqualTo(1);
             }
         }
-        try (SluiceMQ b = serve("b")) {
+        try (InternalBroker b = serve("b")) {
             assertThat(publish(b, 0)).isEqualTo(42);
         }
     }
@@ -202,7 +202,7 @@ class StandbyIT {
     @Test
     void shouldNotTrustAFenceThatMayHaveBeenLiftedAndShouldCopyUsers() throws Exception {
         configurePair("");
-        try (SluiceMQ a = serve("a"); StandbyProcess b = standby("b")) {
+        try (InternalBroker a = serve("a"); StandbyProcess b = standby("b")) {
             publish(a, 1);
             assertThat(AdminSocketClient.request(data("a"), "PUT", "/api/users/ann",
                     ApiJson.object().put("password", "secret").put("tags", "")).isSuccess()).isTrue();
@@ -212,13 +212,13 @@ class StandbyIT {
             await().atMost(TIMEOUT)
                     .until(() -> b.standby().status().filter(StandbyReplicator.Status::isFinal).isPresent());
         }
-        try (SluiceMQ _ = serve("a")) {
+        try (InternalBroker _ = serve("a")) {
             fence("a", false);
         }
         assertThat(promote("b", Consent.LOSSLESS)).isEqualTo(1);
         try (StandbyProcess b = standby("b")) {
             assertThat(promote("b", Consent.LOSSLESS)).isEqualTo(1);
-            try (SluiceMQ a = serve("a")) {
+            try (InternalBroker a = serve("a")) {
                 assertThat(publish(a, 1)).isEqualTo(2);
                 awaitCopy(b);
                 assertThat(promote("b", Consent.LOSSLESS)).isEqualTo(1);
@@ -234,7 +234,7 @@ class StandbyIT {
             assertThat(promote("b", Consent.LOSSLESS)).isZero();
             assertThat(b.standby().failure()).isNotDone();
         }
-        try (SluiceMQ b = serve("b")) {
+        try (InternalBroker b = serve("b")) {
             assertThat(publish(b, 0)).isEqualTo(2);
             assertThat(AdminSocketClient.request(data("b"), "GET", "/api/users/ann", null).status()).isEqualTo(200);
         }
@@ -246,7 +246,7 @@ class StandbyIT {
             Path config = directory.resolve("b.yaml");
             Files.writeString(config,
                     Files.readString(config).replaceAll("127.0.0.1:\\d+", "127.0.0.1:" + path.port()));
-            try (SluiceMQ a = serve("a"); StandbyProcess b = standby("b")) {
+            try (InternalBroker a = serve("a"); StandbyProcess b = standby("b")) {
                 Channel consumer = connect(a).createChannel(); // the fence closes it, and must keep its queue
                 consumer.queueDeclare("replies", true, false, true, null);
                 consumer.basicConsume("replies", false, (_, _) -> {}, _ -> {});
@@ -265,7 +265,7 @@ class StandbyIT {
                 assertThat(StandbyPromotion.run(data("b"), Consent.LOSSLESS, false, healing, out)).isZero();
             }
         }
-        try (SluiceMQ b = serve("b"); Connection connection = connect(b)) {
+        try (InternalBroker b = serve("b"); Connection connection = connect(b)) {
             assertThat(connection.createChannel().queueDeclarePassive("replies").getMessageCount()).isOne();
         }
     }
@@ -273,12 +273,12 @@ class StandbyIT {
     @Test
     void shouldRequireConsentAfterARestartHasInterruptedTheFence() throws Exception {
         configurePair("");
-        try (SluiceMQ a = serve("a")) {
+        try (InternalBroker a = serve("a")) {
             publish(a, 1);
         }
         Path site = data("a").resolve("sluicemq.site");
         Files.writeString(site, Files.readString(site).replace("fence 0", "fence 1"));
-        try (SluiceMQ _ = serve("a"); StandbyProcess b = standby("b")) {
+        try (InternalBroker _ = serve("a"); StandbyProcess b = standby("b")) {
             awaitCopy(b);
             assertThat(AdminSocketClient.request(data("a"), "POST", "/api/fence", ApiJson.object().put("fenced", true))
                     .reason()).contains("may be lost");
@@ -298,7 +298,7 @@ class StandbyIT {
             configure("b", "standby: {port: many}");
             assertThat(AdminSocketClient.request(data("b"), "POST", "/api/reload", null).status()).isEqualTo(400);
 
-            try (SluiceMQ _ = serve("a")) {
+            try (InternalBroker _ = serve("a")) {
                 awaitCopy(b);
             }
 
@@ -323,14 +323,14 @@ class StandbyIT {
     void shouldSwitchAShard() throws Exception {
         configurePair("shards: {name: s, secret: the secret of the shards,"
                 + " members: [{name: s, urls: ['amqp://127.0.0.1:1']}]}");
-        try (SluiceMQ a = serve("a"); StandbyProcess b = standby("b")) {
+        try (InternalBroker a = serve("a"); StandbyProcess b = standby("b")) {
             await().atMost(TIMEOUT).ignoreExceptions().until(() -> publish(a, 0) == 0);
             publish(a, 2);
             awaitCopy(b);
             fence("a", true);
             assertThat(promote("b", Consent.LOSSLESS)).isZero();
         }
-        try (SluiceMQ b = serve("b")) {
+        try (InternalBroker b = serve("b")) {
             await().atMost(TIMEOUT).ignoreExceptions().until(() -> publish(b, 0) == 2);
         }
     }
@@ -338,7 +338,7 @@ class StandbyIT {
     @Test
     void shouldServeAHostileCallerNothingButTheCopy() throws Exception {
         int port = configurePair("");
-        try (SluiceMQ a = serve("a"); NodeNetwork caller = new NodeNetwork("hostile", TIMEOUT)) {
+        try (InternalBroker a = serve("a"); NodeNetwork caller = new NodeNetwork("hostile", TIMEOUT)) {
             publish(a, 1);
             caller.configure(new NodeNetwork.Settings(
                     Map.of(SOURCE, new NodeNetwork.Route("127.0.0.1", 0, port)), null, null));
@@ -425,8 +425,8 @@ class StandbyIT {
         return directory.resolve(site);
     }
 
-    private SluiceMQ serve(String site) {
-        return SluiceMQ.builder().config(directory.resolve(site + ".yaml")).start();
+    private InternalBroker serve(String site) {
+        return InternalBroker.builder().config(directory.resolve(site + ".yaml")).start();
     }
 
     private StandbyProcess standby(String site) throws Exception {
@@ -445,14 +445,14 @@ class StandbyIT {
         process.standby().copyNow().join();
     }
 
-    private static Connection connect(SluiceMQ broker) throws Exception {
+    private static Connection connect(InternalBroker broker) throws Exception {
         ConnectionFactory factory = new ConnectionFactory();
         factory.setPort(broker.amqpPort());
         factory.setAutomaticRecoveryEnabled(false);
         return factory.newConnection();
     }
 
-    private static void publishDelayed(SluiceMQ broker) throws Exception {
+    private static void publishDelayed(InternalBroker broker) throws Exception {
         try (Connection connection = connect(broker)) {
             Channel channel = connection.createChannel();
             channel.exchangeDeclare("later", "x-delayed-message", true, false, Map.of("x-delayed-type", "fanout"));
@@ -465,11 +465,11 @@ class StandbyIT {
     }
 
     /** Returns the queue's length. A hundred messages fill several segments. */
-    private static int publish(SluiceMQ broker, int count) throws Exception {
+    private static int publish(InternalBroker broker, int count) throws Exception {
         return publish(broker, count, MessageProperties.PERSISTENT_BASIC);
     }
 
-    private static int publish(SluiceMQ broker, int count, AMQP.BasicProperties properties) throws Exception {
+    private static int publish(InternalBroker broker, int count, AMQP.BasicProperties properties) throws Exception {
         try (Connection connection = connect(broker)) {
             Channel channel = connection.createChannel();
             channel.queueDeclare("orders", true, false, false, null);

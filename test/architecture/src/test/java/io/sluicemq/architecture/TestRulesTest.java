@@ -37,7 +37,7 @@ class TestRulesTest {
 
     /** The calls that start a broker or create a client. */
     private static final List<String> FIXTURE_CALLS = List.of(
-            "SluiceMQ.builder()", "new BrokerEngine(", "new Socket(", " Client.create(", "(Client.create(",
+            "InternalBroker.builder()", "new BrokerEngine(", "new Socket(", " Client.create(", "(Client.create(",
             "new MqttClient(", "new MqttAsyncClient(");
     private static final Pattern CLIENT_FACTORY = Pattern.compile("new [\\w.]*ConnectionFactory\\(");
 

@@ -6,7 +6,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import io.sluicemq.broker.settings.AddressFullPolicy;
 import io.sluicemq.metadata.config.LimitConfigKeys;
 import io.sluicemq.server.AddressOptions;
-import io.sluicemq.server.SluiceMQ;
+import io.sluicemq.server.InternalBroker;
 import io.sluicemq.server.StartupException;
 import java.nio.file.Path;
 import java.util.List;
@@ -24,7 +24,7 @@ class EmbeddedTest {
 
     @Test
     void shouldRunInsideAnApplication() throws Exception {
-        try (SluiceMQ broker = SluiceMQ.builder().port(0).start()) {
+        try (InternalBroker broker = InternalBroker.builder().port(0).start()) {
             Shop shop = new Shop(broker.amqpUri());
             shop.order("two espressos");
             assertThat(shop.next()).isEqualTo("two espressos");
@@ -33,7 +33,7 @@ class EmbeddedTest {
 
     @Test
     void shouldApplyAddressSettings() {
-        SluiceMQ broker = SluiceMQ.builder()
+        InternalBroker broker = InternalBroker.builder()
                 .port(0)
                 .addressSettings(
                         AddressOptions.match("orders.#").maxSizeBytes(10 << 20).fullPolicy(AddressFullPolicy.BLOCK),
@@ -49,7 +49,7 @@ class EmbeddedTest {
 
     @Test
     void shouldApplyOptions() throws Exception {
-        SluiceMQ broker = SluiceMQ.builder()
+        InternalBroker broker = InternalBroker.builder()
                 .port(0)
                 .data(dir.resolve("broker"))
                 .virtualHosts("/", "orders")
@@ -64,6 +64,6 @@ class EmbeddedTest {
 
         assertThat(dir.resolve("broker/sluicemq.format")).exists();
         assertThatThrownBy(() -> shop.order("another")).isInstanceOf(java.io.IOException.class);
-        assertThatThrownBy(() -> SluiceMQ.builder().port(-1).start()).isInstanceOf(StartupException.class);
+        assertThatThrownBy(() -> InternalBroker.builder().port(-1).start()).isInstanceOf(StartupException.class);
     }
 }

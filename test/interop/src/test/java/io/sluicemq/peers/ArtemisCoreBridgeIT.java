@@ -3,7 +3,7 @@ package io.sluicemq.peers;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
-import io.sluicemq.server.SluiceMQ;
+import io.sluicemq.server.InternalBroker;
 import io.sluicemq.testkit.TcpProxy;
 import jakarta.jms.JMSConsumer;
 import jakarta.jms.JMSContext;
@@ -35,7 +35,7 @@ class ArtemisCoreBridgeIT {
 
     @Test
     void shouldUnwrapAmqpMessagesAndDiscardResentOnes() throws Exception {
-        try (SluiceMQ broker = SluiceMQ.builder().port(0).ioThreads(1).start();
+        try (InternalBroker broker = InternalBroker.builder().port(0).ioThreads(1).start();
                 TcpProxy proxy = TcpProxy.to(broker.amqpPort())) {
             EmbeddedActiveMQ artemis = startArtemis(proxy.port());
             try (JMSContext target = amqp(broker.amqpPort(), "guest");

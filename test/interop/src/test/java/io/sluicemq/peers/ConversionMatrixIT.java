@@ -4,7 +4,7 @@ import static io.sluicemq.peers.ConversionClient.TOPIC;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.sluicemq.server.SluiceMQ;
+import io.sluicemq.server.InternalBroker;
 import io.sluicemq.testkit.Checkout;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -95,7 +95,7 @@ class ConversionMatrixIT {
 
     @Test
     void shouldCrossLinksWithSluiceMq() throws Exception {
-        SluiceMQ other = start("");
+        InternalBroker other = start("");
         crossLinks("SluiceMQ", new PeerBroker() {
             @Override
             public int port() {
@@ -190,9 +190,9 @@ class ConversionMatrixIT {
         check(title, page.toString());
     }
 
-    private SluiceMQ start(String yaml) throws IOException {
+    private InternalBroker start(String yaml) throws IOException {
         Path config = Files.writeString(Files.createTempFile(directory, "broker", ".yaml"), yaml);
-        SluiceMQ broker = SluiceMQ.builder().config(config).port(0).ioThreads(1).start();
+        InternalBroker broker = InternalBroker.builder().config(config).port(0).ioThreads(1).start();
         resources.push(() -> assertThat(broker.failedTasks()).as("internal errors").isZero());
         resources.push(broker);
         return broker;

@@ -6,7 +6,7 @@ import io.sluicemq.harness.EmbeddedBroker;
 import io.sluicemq.peers.JmsProgramRun.Outcome;
 import io.sluicemq.peers.ProgramComparison.Result;
 import io.sluicemq.peers.ProgramComparison.Verdict;
-import io.sluicemq.server.SluiceMQ;
+import io.sluicemq.server.InternalBroker;
 import io.sluicemq.testkit.FileTrees;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -118,7 +118,7 @@ public final class DifferentialCampaign implements Callable<Integer> {
             verdicts.merge(verdict + (area.isEmpty() ? "" : " (" + area + ")"), 1, Integer::sum);
         }
 
-        void addInternalErrors(SluiceMQ broker) {
+        void addInternalErrors(InternalBroker broker) {
             if (broker.failedTasks() > 0) {
                 failures.incrementAndGet();
                 System.out.println("SluiceMQ had " + broker.failedTasks() + " internal errors; --verbose prints them");
@@ -155,7 +155,7 @@ public final class DifferentialCampaign implements Callable<Integer> {
             compareWithRabbitMq(tally);
             return;
         }
-        try (SluiceMQ broker = SluiceMQ.builder().port(0).start();
+        try (InternalBroker broker = InternalBroker.builder().port(0).start();
                 ExecutorService executor = Executors.newFixedThreadPool(threads)) {
             client.compare(broker.amqpPort(), Duration.ofSeconds(timeoutSeconds), comparison -> LongStream
                     .range(firstSeed, firstSeed + programs)
@@ -183,7 +183,7 @@ public final class DifferentialCampaign implements Callable<Integer> {
         Path config = Files.writeString(directory.resolve("sluicemq.yaml"),
                 configured ? client.broker.convert(directory) : "{}");
         PeerBroker peer = client.broker.start(directory, configured);
-        try (SluiceMQ broker = SluiceMQ.builder().config(config).port(0).start();
+        try (InternalBroker broker = InternalBroker.builder().config(config).port(0).start();
                 ExecutorService executor = Executors.newFixedThreadPool(threads)) {
             ProgramComparison comparison = new ProgramComparison(
                     program -> run(program, broker.amqpPort(), "run" + RUNS.incrementAndGet()), program -> {

@@ -8,7 +8,7 @@ import static org.junit.jupiter.api.DynamicTest.dynamicTest;
 import com.rabbitmq.client.AMQP;
 import io.sluicemq.broker.settings.compatibility.CompatibilityEntry;
 import io.sluicemq.broker.settings.compatibility.CompatibilityTable;
-import io.sluicemq.server.SluiceMQ;
+import io.sluicemq.server.InternalBroker;
 import io.sluicemq.testkit.Checkout;
 import jakarta.jms.Connection;
 import jakarta.jms.Session;
@@ -77,7 +77,7 @@ class HarmlessConventionsIT {
     @TempDir
     Path directory;
 
-    private final SluiceMQ broker = SluiceMQ.builder().port(0).ioThreads(1).start();
+    private final InternalBroker broker = InternalBroker.builder().port(0).ioThreads(1).start();
     private final List<PeerBroker> peers = new ArrayList<>();
 
     @AfterEach
@@ -136,7 +136,8 @@ class HarmlessConventionsIT {
     private Stream<DynamicTest> compare(String product, PeerBroker peer, Transfer transfer) throws IOException {
         peers.add(peer);
         Stream<Convention> listed = Files
-                .readAllLines(Checkout.root().resolve("core/broker/src/main/resources/io/sluicemq/broker/conventions.txt"))
+                .readAllLines(
+                        Checkout.root().resolve("core/broker/src/main/resources/io/sluicemq/broker/conventions.txt"))
                 .stream().map(line -> line.split(" \\| ", -1))
                 .filter(cells -> cells[0].equals(product) && cells[3].equals("harmless"))
                 .flatMap(cells -> Stream.of(cells[2].split(", ", -1))

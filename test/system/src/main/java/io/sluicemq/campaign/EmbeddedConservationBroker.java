@@ -5,7 +5,7 @@ import static java.nio.charset.StandardCharsets.ISO_8859_1;
 import io.sluicemq.api.admin.MessageAction;
 import io.sluicemq.broker.observe.metrics.BrokerCounters;
 import io.sluicemq.metadata.config.format.ConfigException;
-import io.sluicemq.server.SluiceMQ;
+import io.sluicemq.server.InternalBroker;
 import io.sluicemq.testkit.FileTrees;
 import io.sluicemq.testkit.conservation.ConservationBroker;
 import java.io.IOException;
@@ -49,7 +49,7 @@ final class EmbeddedConservationBroker implements ConservationBroker, AutoClosea
     private final Path directory;
     private final Path file;
     private final HttpClient http = HttpClient.newBuilder().version(HttpClient.Version.HTTP_1_1).build();
-    private SluiceMQ broker;
+    private InternalBroker broker;
 
     EmbeddedConservationBroker() throws IOException {
         directory = Files.createTempDirectory("sluicemq-conservation");
@@ -62,7 +62,7 @@ final class EmbeddedConservationBroker implements ConservationBroker, AutoClosea
     }
 
     private void start() {
-        broker = SluiceMQ.builder().config(file).data(directory.resolve("data")).port(0).httpPort(0).start();
+        broker = InternalBroker.builder().config(file).data(directory.resolve("data")).port(0).httpPort(0).start();
     }
 
     int port() {

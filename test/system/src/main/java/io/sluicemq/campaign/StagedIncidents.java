@@ -3,7 +3,7 @@ package io.sluicemq.campaign;
 import com.rabbitmq.client.AMQP;
 import com.rabbitmq.client.Channel;
 import com.rabbitmq.client.ConnectionFactory;
-import io.sluicemq.server.SluiceMQ;
+import io.sluicemq.server.InternalBroker;
 import jakarta.jms.Connection;
 import jakarta.jms.JMSException;
 import jakarta.jms.Message;
@@ -36,8 +36,8 @@ public final class StagedIncidents implements AutoCloseable {
     private static final int PRICE_LIMIT = 50;
     private static final int SHIPMENTS = 60;
 
-    private final SluiceMQ warehouse;
-    private final SluiceMQ shop;
+    private final InternalBroker warehouse;
+    private final InternalBroker shop;
     private final List<AutoCloseable> clients = new ArrayList<>();
     private final AtomicInteger invoices = new AtomicInteger();
     private final AtomicInteger prices = new AtomicInteger();
@@ -63,13 +63,13 @@ public final class StagedIncidents implements AutoCloseable {
         abandonSubscription();
     }
 
-    private static SluiceMQ start(Path directory, String name, int httpPort, String yaml) throws IOException {
-        return SluiceMQ.builder()
+    private static InternalBroker start(Path directory, String name, int httpPort, String yaml) throws IOException {
+        return InternalBroker.builder()
                 .config(Files.writeString(directory.resolve(name + ".yaml"), "io-threads: 1\n" + yaml))
                 .data(directory.resolve(name)).port(0).httpPort(httpPort).start();
     }
 
-    private Channel channel(SluiceMQ broker, String name) throws Exception {
+    private Channel channel(InternalBroker broker, String name) throws Exception {
         ConnectionFactory factory = new ConnectionFactory();
         factory.setUri(broker.amqpUri());
         factory.setAutomaticRecoveryEnabled(false);

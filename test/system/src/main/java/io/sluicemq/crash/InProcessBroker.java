@@ -4,8 +4,8 @@ import com.rabbitmq.client.Channel;
 import com.rabbitmq.client.Connection;
 import io.sluicemq.api.admin.Counter;
 import io.sluicemq.metadata.config.StorageConfigKeys;
-import io.sluicemq.server.SluiceMQ;
-import io.sluicemq.server.SluiceMQBuilder;
+import io.sluicemq.server.InternalBroker;
+import io.sluicemq.server.InternalBrokerBuilder;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -21,7 +21,7 @@ final class InProcessBroker implements AutoCloseable {
     static final int TIMEOUT_MILLIS = 30_000;
     private static final int MAX_ABORTED_DELIVERIES = 20;
 
-    final SluiceMQ broker;
+    final InternalBroker broker;
     final Connection connection;
     /** In confirm mode. */
     final Channel channel;
@@ -30,7 +30,7 @@ final class InProcessBroker implements AutoCloseable {
         this(builder(data));
     }
 
-    InProcessBroker(SluiceMQBuilder builder) throws IOException, TimeoutException {
+    InProcessBroker(InternalBrokerBuilder builder) throws IOException, TimeoutException {
         broker = builder.start();
         try {
             connection = CrashLoadClient.connect(broker.amqpPort());
@@ -42,8 +42,8 @@ final class InProcessBroker implements AutoCloseable {
         }
     }
 
-    static SluiceMQBuilder builder(Path data) {
-        return SluiceMQ.builder().port(0).ioThreads(2).data(data).anonymousLogin(true)
+    static InternalBrokerBuilder builder(Path data) {
+        return InternalBroker.builder().port(0).ioThreads(2).data(data).anonymousLogin(true)
                 .storage(StorageConfigKeys.SEGMENT_SIZE, 1L << 20);
     }
 

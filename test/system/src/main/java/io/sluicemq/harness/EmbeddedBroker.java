@@ -4,8 +4,8 @@ import io.sluicemq.api.admin.AddressView;
 import io.sluicemq.broker.observe.metrics.BrokerCounters;
 import io.sluicemq.metadata.config.StorageConfigKeys;
 import io.sluicemq.server.AddressOptions;
-import io.sluicemq.server.SluiceMQ;
-import io.sluicemq.server.SluiceMQBuilder;
+import io.sluicemq.server.InternalBroker;
+import io.sluicemq.server.InternalBrokerBuilder;
 import io.sluicemq.testkit.FileTrees;
 import io.sluicemq.testkit.FreePorts;
 import io.sluicemq.testkit.PagingFault;
@@ -23,19 +23,19 @@ import java.util.function.UnaryOperator;
 /** A SluiceMQ in this JVM, with a free port and a captured log. Its data directory is temporary by default. */
 public final class EmbeddedBroker implements BrokerUnderTest {
 
-    private final UnaryOperator<SluiceMQBuilder> settings;
+    private final UnaryOperator<InternalBrokerBuilder> settings;
     private final BrokerWarningLog log = BrokerWarningLog.listen();
 
     /** Null if the caller owns the directory. */
     private final Path temporaryData;
 
-    private volatile SluiceMQ broker;
+    private volatile InternalBroker broker;
 
-    private EmbeddedBroker(UnaryOperator<SluiceMQBuilder> settings, Path temporaryData) {
+    private EmbeddedBroker(UnaryOperator<InternalBrokerBuilder> settings, Path temporaryData) {
         this.settings = settings;
         this.temporaryData = temporaryData;
         try {
-            broker = settings.apply(SluiceMQ.builder().port(FreePorts.next())).start();
+            broker = settings.apply(InternalBroker.builder().port(FreePorts.next())).start();
         } catch (RuntimeException e) {
             log.close();
             throw e;
@@ -47,7 +47,7 @@ public final class EmbeddedBroker implements BrokerUnderTest {
         return start(builder -> builder.anonymousLogin(true).httpPort(0));
     }
 
-    public static EmbeddedBroker start(UnaryOperator<SluiceMQBuilder> settings) {
+    public static EmbeddedBroker start(UnaryOperator<InternalBrokerBuilder> settings) {
         try {
             Path data = Files.createTempDirectory("sluicemq-embedded-");
             return new EmbeddedBroker(builder -> settings.apply(builder.data(data)), data);
@@ -57,12 +57,12 @@ public final class EmbeddedBroker implements BrokerUnderTest {
     }
 
     /** Uses 4 MiB journal segments, so that a short-lived broker does not zero-fill 128 MiB at startup. */
-    public static EmbeddedBroker startSmall(UnaryOperator<SluiceMQBuilder> settings) {
+    public static EmbeddedBroker startSmall(UnaryOperator<InternalBrokerBuilder> settings) {
         return start(builder -> settings.apply(builder.storage(StorageConfigKeys.SEGMENT_SIZE, 4L << 20)));
     }
 
     /** Starts a broker on a data directory that the caller owns and that outlives the broker. */
-    public static EmbeddedBroker start(Path data, UnaryOperator<SluiceMQBuilder> settings) {
+    public static EmbeddedBroker start(Path data, UnaryOperator<InternalBrokerBuilder> settings) {
         return new EmbeddedBroker(builder -> settings.apply(builder.data(data)), null);
     }
 
@@ -70,11 +70,11 @@ public final class EmbeddedBroker implements BrokerUnderTest {
     public void restart() {
         int port = port();
         broker.close();
-        broker = settings.apply(SluiceMQ.builder()).port(port).start();
+        broker = settings.apply(InternalBroker.builder()).port(port).start();
     }
 
     /** Returns the embedding API of the running broker. A restart replaces it. */
-    public SluiceMQ server() {
+    public InternalBroker server() {
         return broker;
     }
 

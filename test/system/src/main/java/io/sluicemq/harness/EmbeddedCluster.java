@@ -10,7 +10,7 @@ import com.rabbitmq.client.GetResponse;
 import com.rabbitmq.client.MessageProperties;
 import io.sluicemq.api.admin.ClusterAdmin;
 import io.sluicemq.api.admin.ClusterUnavailableException;
-import io.sluicemq.server.SluiceMQ;
+import io.sluicemq.server.InternalBroker;
 import io.sluicemq.testkit.ChildJvm;
 import io.sluicemq.testkit.FreePorts;
 import java.io.IOException;
@@ -38,7 +38,7 @@ public final class EmbeddedCluster implements BrokerUnderTest {
 
     private final Path directory;
     private final Map<String, Integer> firstPorts = new LinkedHashMap<>();
-    private final Map<String, SluiceMQ> embedded = new HashMap<>();
+    private final Map<String, InternalBroker> embedded = new HashMap<>();
     private final ResourceStack resources = new ResourceStack();
 
     /** Additional keys of the cluster section, each followed by a comma. */
@@ -102,8 +102,8 @@ public final class EmbeddedCluster implements BrokerUnderTest {
                 + rootKeys.replace("HTTP_PORT", Integer.toString(httpPort(node))));
     }
 
-    public SluiceMQ start(String node) throws IOException {
-        embedded.put(node, closing(SluiceMQ.builder().config(writeConfig(node)).start()));
+    public InternalBroker start(String node) throws IOException {
+        embedded.put(node, closing(InternalBroker.builder().config(writeConfig(node)).start()));
         return node(node);
     }
 
@@ -146,7 +146,7 @@ public final class EmbeddedCluster implements BrokerUnderTest {
         }
     }
 
-    public SluiceMQ node(String name) {
+    public InternalBroker node(String name) {
         return embedded.get(name);
     }
 

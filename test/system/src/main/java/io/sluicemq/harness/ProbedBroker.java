@@ -2,8 +2,8 @@ package io.sluicemq.harness;
 
 import io.netty.buffer.PooledByteBufAllocator;
 import io.sluicemq.server.HeapTrimmer;
-import io.sluicemq.server.SluiceMQ;
-import io.sluicemq.server.SluiceMQBuilder;
+import io.sluicemq.server.InternalBroker;
+import io.sluicemq.server.InternalBrokerBuilder;
 import io.sluicemq.testkit.ConversionFault;
 import io.sluicemq.testkit.PagingFault;
 import java.lang.management.ManagementFactory;
@@ -37,7 +37,7 @@ final class ProbedBroker {
 
     /** Takes pairs of an option and its value. */
     public static void main(String[] arguments) throws JMException {
-        SluiceMQBuilder builder = SluiceMQ.builder();
+        InternalBrokerBuilder builder = InternalBroker.builder();
         for (int i = 0; i < arguments.length; i += 2) {
             String value = arguments[i + 1];
             switch (arguments[i]) {
@@ -48,7 +48,7 @@ final class ProbedBroker {
                 default -> throw new IllegalArgumentException("unknown option " + arguments[i]);
             }
         }
-        try (SluiceMQ broker = builder.start()) {
+        try (InternalBroker broker = builder.start()) {
             HeapTrimmer.install();
             IO.println("SluiceMQ ready in " + ManagementFactory.getRuntimeMXBean().getUptime()
                     + " ms: amqp://127.0.0.1:" + broker.amqpPort() + ", " + broker.httpUri().orElse("no HTTP"));
@@ -58,7 +58,7 @@ final class ProbedBroker {
         }
     }
 
-    private static Object respond(SluiceMQ broker, Request request) throws JMException {
+    private static Object respond(InternalBroker broker, Request request) throws JMException {
         return switch (request) {
             case COUNTERS -> broker.counters() + " " + broker.listenerCounters();
             case FAILED_TASKS -> broker.failedTasks();

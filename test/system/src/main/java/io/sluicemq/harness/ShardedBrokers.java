@@ -8,8 +8,8 @@ import com.rabbitmq.client.ConnectionFactory;
 import io.sluicemq.api.admin.ClusterUnavailableException;
 import io.sluicemq.api.shard.ShardAdmin;
 import io.sluicemq.api.shard.ShardNetwork;
+import io.sluicemq.server.InternalBroker;
 import io.sluicemq.server.ReloadResult;
-import io.sluicemq.server.SluiceMQ;
 import io.sluicemq.shard.catalog.CatalogReplica;
 import io.sluicemq.shard.catalog.LocalShard;
 import io.sluicemq.shard.catalog.ShardStatus;
@@ -38,8 +38,8 @@ public final class ShardedBrokers implements BrokerUnderTest {
 
     private final Path directory;
     private final Map<String, Integer> ports = new HashMap<>();
-    private final Map<String, SluiceMQ> running = new LinkedHashMap<>();
-    private final List<SluiceMQ> started = new ArrayList<>();
+    private final Map<String, InternalBroker> running = new LinkedHashMap<>();
+    private final List<InternalBroker> started = new ArrayList<>();
     private final ResourceStack resources = new ResourceStack();
 
     /** The list that the next start or reload writes. */
@@ -110,17 +110,18 @@ public final class ShardedBrokers implements BrokerUnderTest {
     }
 
     /** Starts a broker with this configuration on the port and directory of a name, and does not wait for others. */
-    public SluiceMQ launch(String name, String config) throws IOException {
+    public InternalBroker launch(String name, String config) throws IOException {
         Path file = write(name, config);
-        SluiceMQ broker = SluiceMQ.builder().config(file).port(port(name)).ioThreads(2).data(data(name)).start();
+        InternalBroker broker =
+                InternalBroker.builder().config(file).port(port(name)).ioThreads(2).data(data(name)).start();
         running.put(name, broker);
         started.add(broker);
         return broker;
     }
 
     /** Starts a stopped shard, and waits until all running shards are connected. */
-    public SluiceMQ start(String name) throws IOException {
-        SluiceMQ broker = launch(name, config(name));
+    public InternalBroker start(String name) throws IOException {
+        InternalBroker broker = launch(name, config(name));
         awaitConnected();
         return broker;
     }
@@ -133,7 +134,7 @@ public final class ShardedBrokers implements BrokerUnderTest {
                 .ifPresent(each -> assertThat(each.unavailable(name)).isNotNull())));
     }
 
-    public SluiceMQ restart(String name) throws IOException {
+    public InternalBroker restart(String name) throws IOException {
         stop(name);
         return start(name);
     }
@@ -177,7 +178,7 @@ public final class ShardedBrokers implements BrokerUnderTest {
         return (CatalogReplica) admin(name).view();
     }
 
-    public SluiceMQ broker(String name) {
+    public InternalBroker broker(String name) {
         assertThat(running).containsKey(name);
         return running.get(name);
     }
@@ -222,7 +223,7 @@ public final class ShardedBrokers implements BrokerUnderTest {
         try {
             resources.close();
         } finally {
-            started.forEach(SluiceMQ::stop);
+            started.forEach(InternalBroker::stop);
         }
         assertThat(started).allSatisfy(broker -> assertThat(broker.failedTasks()).isZero());
     }

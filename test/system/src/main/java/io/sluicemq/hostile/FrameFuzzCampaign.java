@@ -6,7 +6,7 @@ import io.sluicemq.harness.RawAmqp091Client;
 import io.sluicemq.metadata.config.LimitConfigKeys;
 import io.sluicemq.protocol.amqp091.codec.RawArguments;
 import io.sluicemq.protocol.amqp091.codec.RawFrames;
-import io.sluicemq.server.SluiceMQ;
+import io.sluicemq.server.InternalBroker;
 import io.sluicemq.transport.ListenerCounters;
 import java.io.IOException;
 import java.net.SocketTimeoutException;
@@ -30,17 +30,17 @@ public final class FrameFuzzCampaign {
     private static final String[] NAMES =
             {"h0", "h1", "h2", "h3", "amq.topic", "amq.fanout", "", "\u0000", "ä".repeat(127)};
 
-    private final SluiceMQ broker;
+    private final InternalBroker broker;
     private final long seed;
     private long sessions;
 
-    private FrameFuzzCampaign(SluiceMQ broker, long seed) {
+    private FrameFuzzCampaign(InternalBroker broker, long seed) {
         this.broker = broker;
         this.seed = seed;
     }
 
     /** Returns the number of hostile connections made, or throws {@link AssertionError} if the broker misbehaved. */
-    public static long run(SluiceMQ broker, long seconds, long seed) throws IOException {
+    public static long run(InternalBroker broker, long seconds, long seed) throws IOException {
         FrameFuzzCampaign campaign = new FrameFuzzCampaign(broker, seed);
         try {
             campaign.run(TimeUnit.SECONDS.toNanos(seconds));
@@ -258,8 +258,8 @@ public final class FrameFuzzCampaign {
         long seed = Long.parseLong(args[1]);
         System.out.println("seed " + seed);
         // All clients share one address, so login throttling would stop them at the handshake.
-        try (SluiceMQ broker =
-                SluiceMQ.builder().port(0).limit(LimitConfigKeys.MAX_LOGIN_FAILURES, 1_000_000).start()) {
+        try (InternalBroker broker =
+                InternalBroker.builder().port(0).limit(LimitConfigKeys.MAX_LOGIN_FAILURES, 1_000_000).start()) {
             System.out.println(run(broker, seconds, seed) + " hostile connections, no failures");
         }
     }

@@ -4,7 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
 import io.sluicemq.api.link.LinkStatus;
-import io.sluicemq.server.SluiceMQ;
+import io.sluicemq.server.InternalBroker;
 import jakarta.jms.JMSContext;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -21,7 +21,7 @@ final class BridgedBroker implements AutoCloseable {
     /** Differs from the link's user, because brokers validate the user-id of a message. */
     static final String USER = "app";
 
-    final SluiceMQ broker;
+    final InternalBroker broker;
     final JMSContext local;
     final JMSContext remote;
 
@@ -35,7 +35,7 @@ final class BridgedBroker implements AutoCloseable {
                 %s: [{name: peer, urls: ["amqp://127.0.0.1:%d"], user: guest, password: %s, max-retry-interval: 500ms, %s}]
                 """.formatted(list, peer.port(), password,
                 peer.protocol().isEmpty() ? keys : "protocol: " + peer.protocol() + ", " + keys));
-        broker = SluiceMQ.builder().config(config).port(0).ioThreads(1).start();
+        broker = InternalBroker.builder().config(config).port(0).ioThreads(1).start();
         local = connect(broker.amqpPort(), USER);
         remote = connect(peer.port(), "guest");
         local.start();

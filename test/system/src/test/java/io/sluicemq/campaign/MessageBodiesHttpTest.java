@@ -6,7 +6,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.sluicemq.campaign.messages.QueueApiClient;
 import io.sluicemq.harness.JmsBody;
 import io.sluicemq.harness.JmsLibrary;
-import io.sluicemq.server.SluiceMQ;
+import io.sluicemq.server.InternalBroker;
 import jakarta.jms.BytesMessage;
 import jakarta.jms.Connection;
 import jakarta.jms.Message;
@@ -33,12 +33,12 @@ class MessageBodiesHttpTest {
 
     private static final int SEED = 7;
 
-    private static SluiceMQ broker;
+    private static InternalBroker broker;
     private static QueueApiClient api;
 
     @BeforeAll
     static void start(@TempDir Path data) {
-        broker = SluiceMQ.builder().port(0).httpPort(0).data(data).ioThreads(2).start();
+        broker = InternalBroker.builder().port(0).httpPort(0).data(data).ioThreads(2).start();
         api = new QueueApiClient(URI.create(broker.httpUri().orElseThrow()));
     }
 

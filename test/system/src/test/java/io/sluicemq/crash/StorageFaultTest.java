@@ -9,7 +9,7 @@ import com.rabbitmq.client.Channel;
 import com.rabbitmq.client.Connection;
 import io.sluicemq.metadata.config.LimitConfigKeys;
 import io.sluicemq.metadata.config.StorageConfigKeys;
-import io.sluicemq.server.SluiceMQBuilder;
+import io.sluicemq.server.InternalBrokerBuilder;
 import io.sluicemq.testkit.FileTrees;
 import jakarta.jms.JMSConsumer;
 import jakarta.jms.JMSContext;
@@ -355,7 +355,7 @@ class StorageFaultTest {
     @Tag("extended")
     void shouldCompactAndResumeWhenFull(int keptOfTen, long maxMebibytes, long segmentMebibytes, int bytes)
             throws Exception {
-        SluiceMQBuilder builder = InProcessBroker.builder(data)
+        InternalBrokerBuilder builder = InProcessBroker.builder(data)
                 .storage(StorageConfigKeys.SEGMENT_SIZE, segmentMebibytes << 20)
                 .storage(StorageConfigKeys.STORAGE_MAX_SIZE, maxMebibytes << 20)
                 .limit(LimitConfigKeys.MAX_MESSAGE_SIZE, 2L * bytes);

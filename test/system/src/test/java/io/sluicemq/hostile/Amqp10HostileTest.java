@@ -7,7 +7,7 @@ import io.sluicemq.harness.RawAmqp091Client;
 import io.sluicemq.harness.RawAmqp10Client;
 import io.sluicemq.metadata.config.LimitConfigKeys;
 import io.sluicemq.protocol.amqp10.codec.Amqp10TestFrames;
-import io.sluicemq.server.SluiceMQ;
+import io.sluicemq.server.InternalBroker;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -57,7 +57,7 @@ class Amqp10HostileTest {
     private void restartWithShortHandshakeTimeout() {
         broker.close();
         broker = new LeakCheckedBroker(
-                SluiceMQ.builder().limit(LimitConfigKeys.HANDSHAKE_TIMEOUT, Duration.ofSeconds(3)));
+                InternalBroker.builder().limit(LimitConfigKeys.HANDSHAKE_TIMEOUT, Duration.ofSeconds(3)));
     }
 
     private RawAmqp10Client connect() throws IOException {

@@ -11,8 +11,8 @@ import io.sluicemq.api.admin.Counter;
 import io.sluicemq.broker.observe.metrics.BrokerCounters;
 import io.sluicemq.harness.RawAmqp091Client;
 import io.sluicemq.metadata.config.LimitConfigKeys;
-import io.sluicemq.server.SluiceMQ;
-import io.sluicemq.server.SluiceMQBuilder;
+import io.sluicemq.server.InternalBroker;
+import io.sluicemq.server.InternalBrokerBuilder;
 import io.sluicemq.transport.ListenerCounters;
 import java.io.IOException;
 import java.time.Duration;
@@ -24,15 +24,15 @@ final class LeakCheckedBroker implements AutoCloseable {
 
     private static final Duration TIMEOUT = Duration.ofSeconds(20);
 
-    private final SluiceMQ broker;
+    private final InternalBroker broker;
     private final Logger logger = (Logger) LoggerFactory.getLogger("io.sluicemq");
     private final ListAppender<ILoggingEvent> log = new ListAppender<>();
 
     LeakCheckedBroker() {
-        this(SluiceMQ.builder());
+        this(InternalBroker.builder());
     }
 
-    LeakCheckedBroker(SluiceMQBuilder builder) {
+    LeakCheckedBroker(InternalBrokerBuilder builder) {
         // All clients share one address, so disable login throttling, which is tested elsewhere.
         broker = builder.port(0).ioThreads(2).limit(LimitConfigKeys.MAX_LOGIN_FAILURES, 1_000_000).start();
         logger.setLevel(Level.INFO);
@@ -45,7 +45,7 @@ final class LeakCheckedBroker implements AutoCloseable {
         return broker.amqpPort();
     }
 
-    SluiceMQ broker() {
+    InternalBroker broker() {
         return broker;
     }
 

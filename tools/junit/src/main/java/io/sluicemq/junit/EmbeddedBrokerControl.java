@@ -2,8 +2,8 @@ package io.sluicemq.junit;
 
 import io.sluicemq.api.users.AdminRole;
 import io.sluicemq.broker.observe.metrics.BrokerCounters;
-import io.sluicemq.server.SluiceMQ;
-import io.sluicemq.server.SluiceMQBuilder;
+import io.sluicemq.server.InternalBroker;
+import io.sluicemq.server.InternalBrokerBuilder;
 import java.nio.file.Path;
 import java.util.Locale;
 import java.util.Objects;
@@ -12,10 +12,10 @@ import org.jspecify.annotations.Nullable;
 /** Runs the broker in this JVM. This is the only class of the package that needs Java 25. */
 final class EmbeddedBrokerControl implements BrokerControl {
 
-    final SluiceMQBuilder builder = SluiceMQ.builder().port(0);
-    private volatile @Nullable SluiceMQ broker;
+    final InternalBrokerBuilder builder = InternalBroker.builder().port(0);
+    private volatile @Nullable InternalBroker broker;
 
-    SluiceMQ broker() {
+    InternalBroker broker() {
         return Objects.requireNonNull(broker, "the broker has not started");
     }
 

@@ -7,7 +7,7 @@ import static org.junit.platform.engine.discovery.DiscoverySelectors.selectClass
 
 import com.rabbitmq.client.Connection;
 import com.rabbitmq.client.ConnectionFactory;
-import io.sluicemq.server.SluiceMQ;
+import io.sluicemq.server.InternalBroker;
 import java.io.ByteArrayOutputStream;
 import java.io.PrintStream;
 import java.net.ConnectException;
@@ -116,7 +116,7 @@ class SluiceMQExtensionIT {
     static class OneForAll {
 
         @Test
-        void first(SluiceMQ broker) throws Exception {
+        void first(InternalBroker broker) throws Exception {
             connect(broker.amqpUri()).close();
             SEEN.add(broker.amqpUri());
         }

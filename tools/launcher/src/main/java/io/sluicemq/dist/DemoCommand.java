@@ -2,7 +2,7 @@ package io.sluicemq.dist;
 
 import io.sluicemq.cli.CliCommand;
 import io.sluicemq.cli.demo.DemoTraffic;
-import io.sluicemq.server.SluiceMQ;
+import io.sluicemq.server.InternalBroker;
 import io.sluicemq.server.StartupException;
 import java.io.IOException;
 import java.io.InputStream;
@@ -63,7 +63,7 @@ final class DemoCommand extends CliCommand {
             deleted.join();
         }));
         try (TemporaryDirectory directory = TemporaryDirectory.create("sluicemq-demo-");
-                SluiceMQ broker = start(directory.path());
+                InternalBroker broker = start(directory.path());
                 DemoTraffic _ = new DemoTraffic(broker.amqpPort(), err())) {
             out().println(
                     GUIDE.replace("{url}", broker.httpUri().orElseThrow()).replace("{amqp}", broker.amqpUri()));
@@ -77,11 +77,11 @@ final class DemoCommand extends CliCommand {
         }
     }
 
-    private SluiceMQ start(Path directory) throws IOException {
+    private InternalBroker start(Path directory) throws IOException {
         Path config = directory.resolve("demo.yaml");
         try (InputStream in = Objects.requireNonNull(DemoCommand.class.getResourceAsStream("demo.yaml"))) {
             Files.copy(in, config);
         }
-        return SluiceMQ.builder().config(config).port(0).httpPort(httpPort).start();
+        return InternalBroker.builder().config(config).port(0).httpPort(httpPort).start();
     }
 }

@@ -7,7 +7,7 @@ import com.rabbitmq.client.Connection;
 import com.rabbitmq.client.ConnectionFactory;
 import com.rabbitmq.client.GetResponse;
 import com.rabbitmq.client.MessageProperties;
-import io.sluicemq.server.SluiceMQ;
+import io.sluicemq.server.InternalBroker;
 import io.sluicemq.testkit.PagingFault;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -24,12 +24,12 @@ class HealthEndpointIT {
     @TempDir
     Path dir;
 
-    private SluiceMQ start(String yaml) throws Exception {
+    private InternalBroker start(String yaml) throws Exception {
         Path file = Files.writeString(dir.resolve("sluicemq.yaml"), yaml);
-        return SluiceMQ.builder().config(file).port(0).httpPort(0).ioThreads(2).start();
+        return InternalBroker.builder().config(file).port(0).httpPort(0).ioThreads(2).start();
     }
 
-    private static Connection connect(SluiceMQ broker) throws Exception {
+    private static Connection connect(InternalBroker broker) throws Exception {
         ConnectionFactory factory = new ConnectionFactory();
         factory.setUri(broker.amqpUri());
         factory.setAutomaticRecoveryEnabled(false);
@@ -44,7 +44,7 @@ class HealthEndpointIT {
 
     @Test
     void shouldBeLiveAndReady() throws Exception {
-        try (SluiceMQ broker = start("");
+        try (InternalBroker broker = start("");
                 HttpTestClient http = new HttpTestClient(broker).as(null, null)) {
             assertThat(http.get("/health/live").status()).isEqualTo(200);
             assertThat(http.get("/health/live").json().path("status").asString()).isEqualTo("live");
@@ -56,7 +56,7 @@ class HealthEndpointIT {
 
     @Test
     void shouldStayReadyWhileJournalIsFull() throws Exception {
-        try (SluiceMQ broker = start("""
+        try (InternalBroker broker = start("""
                 data: %s
                 storage: {segment-size: 1MiB, max-size: 6MiB}
                 limits: {max-message-size: 100KB}
@@ -102,7 +102,7 @@ class HealthEndpointIT {
 
     @Test
     void shouldStayReadyDuringOneQueuesMemoryAlarmAndMeasureIt() throws Exception {
-        try (SluiceMQ broker = start("limits: {message-memory: 8MiB}");
+        try (InternalBroker broker = start("limits: {message-memory: 8MiB}");
                 HttpTestClient http = new HttpTestClient(broker).as(null, null);
                 Connection publishing = connect(broker);
                 Connection consuming = connect(broker)) {

@@ -8,7 +8,7 @@ import com.rabbitmq.client.Channel;
 import com.rabbitmq.client.ConnectionFactory;
 import com.rabbitmq.client.GetResponse;
 import io.sluicemq.api.users.AdminRole;
-import io.sluicemq.server.SluiceMQ;
+import io.sluicemq.server.InternalBroker;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -21,7 +21,7 @@ import tools.jackson.databind.JsonNode;
 
 /** A broker whose addresses all have a history, with clients. The JSON of its requests has ^ for a quotation mark. */
 final class HistoryFixture implements AutoCloseable {
-    SluiceMQ broker;
+    InternalBroker broker;
     HttpTestClient http;
     Channel channel;
 
@@ -35,7 +35,7 @@ final class HistoryFixture implements AutoCloseable {
     }
 
     void start() throws Exception {
-        broker = SluiceMQ.builder().config(directory.resolve("sluicemq.yaml")).port(0).httpPort(0).ioThreads(2)
+        broker = InternalBroker.builder().config(directory.resolve("sluicemq.yaml")).port(0).httpPort(0).ioThreads(2)
                 .user("guest", "guest").role("guest", AdminRole.ADMINISTRATOR).data(directory.resolve("data")).start();
         http = new HttpTestClient(broker);
         ConnectionFactory factory = new ConnectionFactory();

@@ -9,7 +9,7 @@ import com.rabbitmq.client.ConnectionFactory;
 import io.sluicemq.api.users.AdminRole;
 import io.sluicemq.metadata.config.LimitConfigKeys;
 import io.sluicemq.metadata.config.listener.HttpConfigKeys;
-import io.sluicemq.server.SluiceMQ;
+import io.sluicemq.server.InternalBroker;
 import java.io.BufferedReader;
 import java.io.IOException;
 import java.io.InputStreamReader;
@@ -31,12 +31,12 @@ import tools.jackson.databind.JsonNode;
 @Tag("full")
 class HttpAccessIT {
 
-    private static SluiceMQ broker;
+    private static InternalBroker broker;
     private static HttpTestClient http;
 
     @BeforeAll
     static void start() {
-        broker = SluiceMQ.builder()
+        broker = InternalBroker.builder()
                 .port(0)
                 .httpPort(0)
                 .http(HttpConfigKeys.HTTP_MAX_REQUEST_SIZE, 64L << 10)
@@ -354,7 +354,7 @@ class HttpAccessIT {
     @Test
     void shouldKeepMemoryForTheBodiesOfOtherUsers() throws IOException {
         List<Socket> stalled = new ArrayList<>();
-        try (SluiceMQ own = SluiceMQ.builder().port(0).httpPort(0)
+        try (InternalBroker own = InternalBroker.builder().port(0).httpPort(0)
                 .http(HttpConfigKeys.HTTP_MAX_REQUEST_SIZE, 64L << 10)
                 .http(HttpConfigKeys.HTTP_REQUEST_TIMEOUT, Duration.ofMinutes(2))
                 .user("ann", "secret").role("ann", AdminRole.OPERATOR)

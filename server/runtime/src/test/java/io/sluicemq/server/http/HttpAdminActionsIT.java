@@ -9,7 +9,7 @@ import com.rabbitmq.client.Connection;
 import com.rabbitmq.client.ConnectionFactory;
 import com.rabbitmq.client.GetResponse;
 import com.rabbitmq.client.ShutdownSignalException;
-import io.sluicemq.server.SluiceMQ;
+import io.sluicemq.server.InternalBroker;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
 import java.util.Base64;
@@ -31,14 +31,14 @@ class HttpAdminActionsIT {
     @TempDir
     Path dir;
 
-    private SluiceMQ broker;
+    private InternalBroker broker;
     private HttpTestClient http;
     private Connection connection;
     private Channel channel;
 
     @BeforeEach
     void start() throws Exception {
-        broker = SluiceMQ.builder().port(0).httpPort(0).ioThreads(2).data(dir.resolve("data")).start();
+        broker = InternalBroker.builder().port(0).httpPort(0).ioThreads(2).data(dir.resolve("data")).start();
         http = new HttpTestClient(broker);
         ConnectionFactory factory = new ConnectionFactory();
         factory.setUri(broker.amqpUri());

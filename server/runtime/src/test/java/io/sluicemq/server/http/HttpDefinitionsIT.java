@@ -5,7 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import com.rabbitmq.client.Channel;
 import com.rabbitmq.client.Connection;
 import com.rabbitmq.client.ConnectionFactory;
-import io.sluicemq.server.SluiceMQ;
+import io.sluicemq.server.InternalBroker;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -27,10 +27,10 @@ class HttpDefinitionsIT {
     @TempDir
     static Path dir;
 
-    private static SluiceMQ broker;
+    private static InternalBroker broker;
     private static HttpTestClient admin;
 
-    private static SluiceMQ start(String name) throws IOException {
+    private static InternalBroker start(String name) throws IOException {
         Path file = Files.writeString(dir.resolve(name + ".yaml"), """
                 io-threads: 2
                 limits: {handshake-timeout: 2m} # the first login rehashes the password
@@ -39,7 +39,7 @@ class HttpDefinitionsIT {
                   - {name: root, password: secret, role: administrator}
                   - {name: other, password: secret, role: operator, virtual-hosts: [/]}
                 """);
-        return SluiceMQ.builder().config(file).data(dir.resolve(name)).port(0).httpPort(0).start();
+        return InternalBroker.builder().config(file).data(dir.resolve(name)).port(0).httpPort(0).start();
     }
 
     @BeforeAll
@@ -64,7 +64,7 @@ class HttpDefinitionsIT {
         assertThat(broker.failedTasks()).isZero();
     }
 
-    private static Connection connect(SluiceMQ to, String user) throws Exception {
+    private static Connection connect(InternalBroker to, String user) throws Exception {
         ConnectionFactory factory = new ConnectionFactory();
         factory.setUri(to.amqpUri(user, user + "-secret", "shop"));
         factory.setHandshakeTimeout(120_000);
@@ -100,7 +100,8 @@ class HttpDefinitionsIT {
 
         String export = admin.get("/api/definitions").http().body();
         assertThat(export).contains("\"scram\"", "max-connections", "max-queues", "max-size-messages", "The shop");
-        try (SluiceMQ empty = start("second"); HttpTestClient http = new HttpTestClient(empty).as("root", "secret")) {
+        try (InternalBroker empty = start("second");
+                HttpTestClient http = new HttpTestClient(empty).as("root", "secret")) {
             assertThat(http.post("/api/definitions", export).status()).isEqualTo(204);
             assertThat(http.get("/api/definitions").http().body()).isEqualTo(export);
             connect(empty, "app").close();
@@ -168,7 +169,7 @@ class HttpDefinitionsIT {
 
     @Test
     void shouldKeepGuestUntilItIsDeleted() throws Exception {
-        try (SluiceMQ fresh = SluiceMQ.builder().data(dir.resolve("fresh")).port(0).httpPort(0).start();
+        try (InternalBroker fresh = InternalBroker.builder().data(dir.resolve("fresh")).port(0).httpPort(0).start();
                 HttpTestClient guest = new HttpTestClient(fresh)) {
             ConnectionFactory factory = new ConnectionFactory();
             factory.setUri(fresh.amqpUri());

@@ -8,7 +8,7 @@ import com.rabbitmq.client.Connection;
 import com.rabbitmq.client.ConnectionFactory;
 import com.rabbitmq.client.ShutdownSignalException;
 import io.sluicemq.security.HashedPassword;
-import io.sluicemq.server.SluiceMQ;
+import io.sluicemq.server.InternalBroker;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -28,7 +28,7 @@ class HttpGroupsIT {
     Path dir;
 
     private final String password = HashedPassword.generate();
-    private SluiceMQ broker;
+    private InternalBroker broker;
     private HttpTestClient admin;
 
     @BeforeEach
@@ -43,7 +43,8 @@ class HttpGroupsIT {
     private void start() throws IOException {
         Path file = Files.writeString(
                 dir.resolve("sluicemq.yaml"), "users: [{name: root, password: secret, role: administrator}]");
-        broker = SluiceMQ.builder().config(file).data(dir.resolve("data")).ioThreads(1).port(0).httpPort(0).start();
+        broker = InternalBroker.builder().config(file).data(dir.resolve("data")).ioThreads(1).port(0).httpPort(0)
+                .start();
         admin = new HttpTestClient(broker).as("root", "secret");
     }
 

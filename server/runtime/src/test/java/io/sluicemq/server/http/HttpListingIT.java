@@ -6,7 +6,7 @@ import com.rabbitmq.client.Channel;
 import com.rabbitmq.client.Connection;
 import com.rabbitmq.client.ConnectionFactory;
 import com.rabbitmq.client.MessageProperties;
-import io.sluicemq.server.SluiceMQ;
+import io.sluicemq.server.InternalBroker;
 import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
 import java.util.List;
@@ -21,13 +21,13 @@ import tools.jackson.databind.JsonNode;
 @Tag("full")
 class HttpListingIT {
 
-    private static SluiceMQ broker;
+    private static InternalBroker broker;
     private static HttpTestClient http;
     private static Connection connection;
 
     @BeforeAll
     static void start() throws Exception {
-        broker = SluiceMQ.builder().port(0).httpPort(0).virtualHosts("/", "other").ioThreads(2).start();
+        broker = InternalBroker.builder().port(0).httpPort(0).virtualHosts("/", "other").ioThreads(2).start();
         http = new HttpTestClient(broker);
         ConnectionFactory factory = new ConnectionFactory();
         factory.setUri(broker.amqpUri());

@@ -4,7 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import ch.qos.logback.classic.Level;
 import io.sluicemq.api.users.AdminRole;
-import io.sluicemq.server.SluiceMQ;
+import io.sluicemq.server.InternalBroker;
 import io.sluicemq.server.http.HttpTestClient.Response;
 import io.sluicemq.testkit.LogCapture;
 import java.nio.file.Path;
@@ -23,13 +23,13 @@ class HttpMessagesIT {
 
     private static final String QUEUES = "/api/queues/%2F/";
 
-    private static SluiceMQ broker;
+    private static InternalBroker broker;
     private static HttpTestClient http;
     private static HttpTestClient ann;
 
     @BeforeAll
     static void start(@TempDir Path data) {
-        broker = SluiceMQ.builder().port(0).httpPort(0).ioThreads(2).user("guest", "guest")
+        broker = InternalBroker.builder().port(0).httpPort(0).ioThreads(2).user("guest", "guest")
                 .role("guest", AdminRole.ADMINISTRATOR).data(data).start();
         http = new HttpTestClient(broker);
         http.put("/api/users/ann", json("{^password^:^secret^,^tags^:^operator^}"));

@@ -5,7 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import com.rabbitmq.client.Connection;
 import com.rabbitmq.client.ConnectionFactory;
 import io.sluicemq.api.users.AdminRole;
-import io.sluicemq.server.SluiceMQ;
+import io.sluicemq.server.InternalBroker;
 import java.net.URLDecoder;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
@@ -26,12 +26,12 @@ class HttpProvisioningIT {
     @TempDir
     static Path dir;
 
-    private static SluiceMQ broker;
+    private static InternalBroker broker;
     private static HttpTestClient admin;
 
     @BeforeAll
     static void start() {
-        broker = SluiceMQ.builder().port(0).httpPort(0).data(dir).virtualHosts("/", "shop")
+        broker = InternalBroker.builder().port(0).httpPort(0).data(dir).virtualHosts("/", "shop")
                 .user("root", "secret").role("root", AdminRole.ADMINISTRATOR)
                 .user("tenant", "secret", Set.of("shop")).role("tenant", AdminRole.MONITOR)
                 .start();

@@ -6,7 +6,7 @@ import static org.awaitility.Awaitility.await;
 import com.rabbitmq.client.Channel;
 import com.rabbitmq.client.Connection;
 import com.rabbitmq.client.ConnectionFactory;
-import io.sluicemq.server.SluiceMQ;
+import io.sluicemq.server.InternalBroker;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
@@ -35,12 +35,12 @@ class HttpSortingIT {
             .thenComparing(value -> value.isNumber() || value.isNull() ? "" : value.asString());
 
     private static final List<Connection> CONNECTIONS = new ArrayList<>();
-    private static SluiceMQ broker;
+    private static InternalBroker broker;
     private static HttpTestClient http;
 
     @BeforeAll
     static void start() throws Exception {
-        broker = SluiceMQ.builder().port(0).httpPort(0).ioThreads(2).start();
+        broker = InternalBroker.builder().port(0).httpPort(0).ioThreads(2).start();
         http = new HttpTestClient(broker);
         assertThat(http.put("/api/address-settings/full", """
                 {"max-size-messages": 1, "address-full-policy": "block"}""").status()).isEqualTo(204);

@@ -6,7 +6,7 @@ import static org.awaitility.Awaitility.await;
 import com.rabbitmq.client.Channel;
 import com.rabbitmq.client.Connection;
 import com.rabbitmq.client.ConnectionFactory;
-import io.sluicemq.server.SluiceMQ;
+import io.sluicemq.server.InternalBroker;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.concurrent.CountDownLatch;
@@ -23,7 +23,7 @@ class HttpStreamsIT {
 
     @Test
     void shouldShowOffsetsAndLagAndApplyAPolicy(@TempDir Path directory) throws Exception {
-        try (SluiceMQ broker = SluiceMQ.builder().port(0).httpPort(0).data(directory).start();
+        try (InternalBroker broker = InternalBroker.builder().port(0).httpPort(0).data(directory).start();
                 HttpTestClient admin = new HttpTestClient(broker).as("guest", "guest");
                 Connection connection = connect(broker)) {
             assertThat(admin.get("/api/overview").json().path("disable_stats").isBoolean()).isTrue();
@@ -52,7 +52,7 @@ class HttpStreamsIT {
         }
     }
 
-    private static Connection connect(SluiceMQ broker) throws Exception {
+    private static Connection connect(InternalBroker broker) throws Exception {
         ConnectionFactory factory = new ConnectionFactory();
         factory.setUri(broker.amqpUri());
         factory.setHandshakeTimeout(120_000);

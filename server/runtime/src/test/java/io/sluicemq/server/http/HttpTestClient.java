@@ -1,6 +1,6 @@
 package io.sluicemq.server.http;
 
-import io.sluicemq.server.SluiceMQ;
+import io.sluicemq.server.InternalBroker;
 import io.sluicemq.testkit.MetricsAssertions;
 import io.sluicemq.testkit.OpenApiValidator;
 import java.io.IOException;
@@ -25,7 +25,7 @@ final class HttpTestClient implements AutoCloseable {
     static final OpenApiValidator API = validator();
 
     private static OpenApiValidator validator() {
-        try (SluiceMQ broker = SluiceMQ.builder().port(0).httpPort(0).start()) {
+        try (InternalBroker broker = InternalBroker.builder().port(0).httpPort(0).start()) {
             return OpenApiValidator.fetch(broker.httpUri().orElseThrow(), "guest", "guest");
         }
     }
@@ -35,7 +35,7 @@ final class HttpTestClient implements AutoCloseable {
     private String user = "guest";
     private String password = "guest";
 
-    HttpTestClient(SluiceMQ broker) {
+    HttpTestClient(InternalBroker broker) {
         this.base = broker.httpUri().orElseThrow();
     }
 

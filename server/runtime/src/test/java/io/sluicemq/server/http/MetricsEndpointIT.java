@@ -7,7 +7,7 @@ import com.rabbitmq.client.Connection;
 import com.rabbitmq.client.ConnectionFactory;
 import com.rabbitmq.client.GetResponse;
 import com.rabbitmq.client.MessageProperties;
-import io.sluicemq.server.SluiceMQ;
+import io.sluicemq.server.InternalBroker;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -24,12 +24,12 @@ class MetricsEndpointIT {
     @TempDir
     Path dir;
 
-    private SluiceMQ start(String yaml) throws Exception {
+    private InternalBroker start(String yaml) throws Exception {
         Path file = Files.writeString(dir.resolve("sluicemq.yaml"), yaml);
-        return SluiceMQ.builder().config(file).port(0).httpPort(0).ioThreads(2).start();
+        return InternalBroker.builder().config(file).port(0).httpPort(0).ioThreads(2).start();
     }
 
-    private static Connection connect(SluiceMQ broker) throws Exception {
+    private static Connection connect(InternalBroker broker) throws Exception {
         ConnectionFactory factory = new ConnectionFactory();
         factory.setUri(broker.amqpUri());
         factory.setAutomaticRecoveryEnabled(false);
@@ -45,7 +45,7 @@ class MetricsEndpointIT {
 
     @Test
     void shouldCountBrokerAndJournalTraffic() throws Exception {
-        try (SluiceMQ broker = start("data: " + dir.resolve("data"));
+        try (InternalBroker broker = start("data: " + dir.resolve("data"));
                 HttpTestClient http = new HttpTestClient(broker);
                 Connection connection = connect(broker)) {
             Channel channel = connection.createChannel();
@@ -103,7 +103,7 @@ class MetricsEndpointIT {
 
     @Test
     void shouldReportBlockedProducerAndDuration() throws Exception {
-        try (SluiceMQ broker = start("""
+        try (InternalBroker broker = start("""
                 address-settings:
                 - match: full
                   address-full-policy: block
@@ -154,7 +154,7 @@ class MetricsEndpointIT {
 
     @Test
     void shouldCountPolicyRejectionsAndDrops() throws Exception {
-        try (SluiceMQ broker = start("""
+        try (InternalBroker broker = start("""
                 address-settings:
                 - match: ring
                   address-full-policy: ring
@@ -192,7 +192,7 @@ class MetricsEndpointIT {
 
     @Test
     void shouldAggregateQueuesBeyondLimit() throws Exception {
-        try (SluiceMQ broker = start("http: {metrics-max-queues: 5}");
+        try (InternalBroker broker = start("http: {metrics-max-queues: 5}");
                 HttpTestClient http = new HttpTestClient(broker);
                 Connection connection = connect(broker)) {
             Channel channel = connection.createChannel();
@@ -228,7 +228,7 @@ class MetricsEndpointIT {
 
     @Test
     void shouldNegotiateOpenMetricsAndEscapeNames() throws Exception {
-        try (SluiceMQ broker = start("data: " + dir.resolve("data"));
+        try (InternalBroker broker = start("data: " + dir.resolve("data"));
                 HttpTestClient http = new HttpTestClient(broker).as(null, null);
                 Connection connection = connect(broker)) {
             connection.createChannel().queueDeclare("a \"b\" \\ c\nd }, ü", false, false, false, null);
@@ -249,7 +249,7 @@ class MetricsEndpointIT {
 
     @Test
     void shouldCacheScrapesForOneSecond() throws Exception {
-        try (SluiceMQ broker = start("");
+        try (InternalBroker broker = start("");
                 HttpTestClient http = new HttpTestClient(broker)) {
             // Every collection has its own duration, so two scrapes agree only if the second came from the cache.
             String duration = "sluicemq_scrape_duration_seconds";
@@ -263,7 +263,7 @@ class MetricsEndpointIT {
 
     @Test
     void shouldRequireLoginIfConfigured() throws Exception {
-        try (SluiceMQ broker = start("http: {metrics-access: monitor}");
+        try (InternalBroker broker = start("http: {metrics-access: monitor}");
                 HttpTestClient http = new HttpTestClient(broker)) {
             assertThat(http.get("/metrics").status()).isEqualTo(200);
             assertThat(http.as("guest", "wrong").get("/metrics").status()).isEqualTo(401);

@@ -3,7 +3,7 @@ package io.sluicemq.server.http;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
-import io.sluicemq.server.SluiceMQ;
+import io.sluicemq.server.InternalBroker;
 import java.io.File;
 import java.io.IOException;
 import java.net.URI;
@@ -30,12 +30,12 @@ class RabbitmqadminIT {
     @TempDir
     static Path dir;
 
-    private SluiceMQ broker;
+    private InternalBroker broker;
 
     @BeforeEach
     void start() {
         assumeTrue(SCRIPT != null, "Missing prerequisite: rabbitmqadmin (Debian package rabbitmq-server)");
-        broker = SluiceMQ.builder().port(0).httpPort(0).start();
+        broker = InternalBroker.builder().port(0).httpPort(0).start();
     }
 
     @AfterEach

@@ -2,7 +2,7 @@ package io.sluicemq.server.http;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.sluicemq.server.SluiceMQ;
+import io.sluicemq.server.InternalBroker;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -98,7 +98,7 @@ class RouteAccessIT {
     @TempDir
     static Path directory;
 
-    private static SluiceMQ broker;
+    private static InternalBroker broker;
     private static HttpTestClient root;
     private static HttpTestClient client;
 
@@ -117,7 +117,7 @@ class RouteAccessIT {
         address-settings: [{match: 'ledger', history-max-age: 1h}]
         users:
         """ + users);
-        broker = SluiceMQ.builder().config(file).port(0).httpPort(0).ioThreads(1).data(directory.resolve("data"))
+        broker = InternalBroker.builder().config(file).port(0).httpPort(0).ioThreads(1).data(directory.resolve("data"))
                 .start();
         root = new HttpTestClient(broker).as("root", PASSWORD);
         client = new HttpTestClient(broker);

@@ -6,7 +6,7 @@ import static org.awaitility.Awaitility.await;
 import com.rabbitmq.client.Channel;
 import com.rabbitmq.client.Connection;
 import com.rabbitmq.client.ConnectionFactory;
-import io.sluicemq.server.SluiceMQ;
+import io.sluicemq.server.InternalBroker;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -23,13 +23,13 @@ import tools.jackson.databind.JsonNode;
 @Tag("full")
 class RouteDiagnosticsIT {
 
-    private static SluiceMQ broker;
+    private static InternalBroker broker;
     private static HttpTestClient monitor;
     private static Connection connection;
 
     @BeforeAll
     static void start(@TempDir Path dir) throws Exception {
-        broker = SluiceMQ.builder().port(0).httpPort(0).config(Files.writeString(dir.resolve("broker.yaml"), """
+        broker = InternalBroker.builder().port(0).httpPort(0).config(Files.writeString(dir.resolve("broker.yaml"), """
                 io-threads: 2
                 virtual-hosts: ["/", other]
                 address-settings: [{match: tight, max-size-messages: 1, address-full-policy: block}]

@@ -14,7 +14,7 @@ import io.sluicemq.api.users.PermissionPatterns;
 import io.sluicemq.api.users.UserChange;
 import io.sluicemq.datadir.DataDirectoryBackup;
 import io.sluicemq.metadata.config.stored.StoredSettings;
-import io.sluicemq.server.SluiceMQ;
+import io.sluicemq.server.InternalBroker;
 import io.sluicemq.server.StartupException;
 import java.io.IOException;
 import java.io.PrintWriter;
@@ -36,7 +36,7 @@ class RuntimeSettingsIT {
     @TempDir
     Path dir;
 
-    private SluiceMQ broker;
+    private InternalBroker broker;
     private HttpTestClient http;
 
     private Path configure(String yaml) throws IOException {
@@ -45,7 +45,7 @@ class RuntimeSettingsIT {
 
     private void restart(String data, String yaml) throws IOException {
         stop();
-        broker = SluiceMQ.builder().config(configure(yaml)).data(dir.resolve(data)).port(0).httpPort(0).start();
+        broker = InternalBroker.builder().config(configure(yaml)).data(dir.resolve(data)).port(0).httpPort(0).start();
         http = new HttpTestClient(broker);
     }
 

@@ -9,7 +9,7 @@ import com.rabbitmq.client.ConnectionFactory;
 import io.sluicemq.api.users.AdminRole;
 import io.sluicemq.broker.settings.AddressFullPolicy;
 import io.sluicemq.server.AddressOptions;
-import io.sluicemq.server.SluiceMQ;
+import io.sluicemq.server.InternalBroker;
 import java.time.Duration;
 import java.util.Set;
 import org.junit.jupiter.api.AfterAll;
@@ -22,13 +22,13 @@ import tools.jackson.databind.JsonNode;
 @Tag("full")
 class TenantHistoryIT {
 
-    private static SluiceMQ broker;
+    private static InternalBroker broker;
     private static HttpTestClient admin;
     private static HttpTestClient tenant;
 
     @BeforeAll
     static void blockAProducerAndReleaseIt() throws Exception {
-        broker = SluiceMQ.builder()
+        broker = InternalBroker.builder()
                 .port(0)
                 .httpPort(0)
                 .virtualHosts("/", "shop")

@@ -5,7 +5,7 @@ import static org.awaitility.Awaitility.await;
 
 import io.sluicemq.broker.settings.AddressFullPolicy;
 import io.sluicemq.server.AddressOptions;
-import io.sluicemq.server.SluiceMQ;
+import io.sluicemq.server.InternalBroker;
 import jakarta.jms.Connection;
 import jakarta.jms.JMSContext;
 import jakarta.jms.JMSException;
@@ -31,7 +31,7 @@ class JmsHttpAdminTest {
 
     private final HttpClient http = HttpClient.newHttpClient();
 
-    private String ask(SluiceMQ broker, String method, String path, String body) throws Exception {
+    private String ask(InternalBroker broker, String method, String path, String body) throws Exception {
         HttpRequest request = HttpRequest.newBuilder(URI.create(broker.httpUri().orElseThrow() + path))
                 .header("Authorization", "Basic "
                         + Base64.getEncoder().encodeToString("guest:guest".getBytes(StandardCharsets.UTF_8)))
@@ -43,7 +43,7 @@ class JmsHttpAdminTest {
 
     @Test
     void shouldShowSessionsLinksAndMessagesOfJms() throws Exception {
-        try (SluiceMQ broker = SluiceMQ.builder().port(0).httpPort(0).start();
+        try (InternalBroker broker = InternalBroker.builder().port(0).httpPort(0).start();
                 JMSContext context = new JmsConnectionFactory("guest", "guest", broker.amqpUri()).createContext()) {
             context.setClientID("shop");
             JMSProducer producer = context.createProducer();
@@ -69,7 +69,7 @@ class JmsHttpAdminTest {
 
     @Test
     void shouldShowAndCloseBlockedJmsProducer() throws Exception {
-        try (SluiceMQ broker = SluiceMQ.builder()
+        try (InternalBroker broker = InternalBroker.builder()
                 .port(0)
                 .httpPort(0)
                 .addressSettings(AddressOptions.match("full").maxSizeMessages(2).fullPolicy(AddressFullPolicy.BLOCK))

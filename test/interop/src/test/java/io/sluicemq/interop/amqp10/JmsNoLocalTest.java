@@ -5,7 +5,7 @@ import static io.sluicemq.interop.amqp10.QpidJmsClient.texts;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.sluicemq.interop.lab.Spec;
-import io.sluicemq.server.SluiceMQ;
+import io.sluicemq.server.InternalBroker;
 import jakarta.jms.Connection;
 import jakarta.jms.JMSException;
 import jakarta.jms.MessageProducer;
@@ -35,7 +35,7 @@ class JmsNoLocalTest {
 
     private static final String FILLING = "x".repeat(2_000);
 
-    private static Connection connect(SluiceMQ broker, String client) throws JMSException {
+    private static Connection connect(InternalBroker broker, String client) throws JMSException {
         String uri = "amqp://127.0.0.1:" + broker.amqpPort() + "?jms.forceAsyncSend=true&jms.prefetchPolicy.all=100";
         Connection connection = new JmsConnectionFactory("guest", "guest", uri).createConnection();
         connection.setClientID(client);
@@ -54,7 +54,7 @@ class JmsNoLocalTest {
     @Test
     @Spec("1.0 §3.5.3")
     void shouldApplyToPagedMessagesAndAfterRestart(@TempDir Path data) throws Exception {
-        try (SluiceMQ broker = SluiceMQ.builder().port(0).data(data).start()) {
+        try (InternalBroker broker = InternalBroker.builder().port(0).data(data).start()) {
             try (Connection own = connect(broker, "me"); Connection other = connect(broker, "other")) {
                 Session session = own.createSession();
                 session.createDurableConsumer(TOPIC, NAME, null, true).close();
@@ -80,7 +80,7 @@ class JmsNoLocalTest {
                 }
             }
         }
-        try (SluiceMQ broker = SluiceMQ.builder().port(0).data(data).start();
+        try (InternalBroker broker = InternalBroker.builder().port(0).data(data).start();
                 Connection own = connect(broker, "me")) {
             Session session = own.createSession();
             MessageProducer mine = session.createProducer(TOPIC);

@@ -14,7 +14,7 @@ import io.sluicemq.adminclient.AdminSocketClient;
 import io.sluicemq.harness.BrokerProcess;
 import io.sluicemq.harness.EmbeddedCluster;
 import io.sluicemq.interop.xa.XaQueues;
-import io.sluicemq.server.SluiceMQ;
+import io.sluicemq.server.InternalBroker;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -63,7 +63,7 @@ class ClusterFailoverTest {
 
     @Test
     void shouldResumeEveryClientAfterTheLeaderIsKilled() throws Exception {
-        try (var _ = SluiceMQ.builder().port(cluster.port("a")).data(cluster.data("a")).start()) {
+        try (var _ = InternalBroker.builder().port(cluster.port("a")).data(cluster.data("a")).start()) {
             publish(cluster.connect("a").createChannel(), "converted", "from a single broker");
         }
         BrokerProcess leader = cluster.fork("a");
@@ -141,7 +141,7 @@ class ClusterFailoverTest {
     void shouldCompleteNothingWhileBothFollowersArePaused() throws Exception {
         cluster.clusterKeys = "election-timeout: 5s,";
         List<BrokerProcess> followers = List.of(cluster.fork("b"), cluster.fork("c"));
-        SluiceMQ leader = cluster.start("a");
+        InternalBroker leader = cluster.start("a");
         cluster.admin("a").init();
         Connection connection = cluster.connect("a");
         Channel publisher = connection.createChannel();

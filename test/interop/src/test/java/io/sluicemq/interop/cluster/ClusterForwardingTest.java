@@ -20,8 +20,8 @@ import io.sluicemq.harness.EmbeddedCluster;
 import io.sluicemq.metadata.users.UserRegistry;
 import io.sluicemq.security.HashedPassword;
 import io.sluicemq.security.SaslAuthenticator;
+import io.sluicemq.server.InternalBroker;
 import io.sluicemq.server.ReloadResult;
-import io.sluicemq.server.SluiceMQ;
 import io.sluicemq.testkit.TestCertificates;
 import jakarta.jms.JMSContext;
 import java.io.IOException;
@@ -334,7 +334,7 @@ class ClusterForwardingTest {
             cluster.node("a").stop();
             jms.createProducer().send(jms.createQueue("rolling"), "after");
         }
-        assertThatThrownBy(() -> SluiceMQ.builder().port(0).data(cluster.data("a")).start())
+        assertThatThrownBy(() -> InternalBroker.builder().port(0).data(cluster.data("a")).start())
                 .hasMessageContaining("belongs to a cluster member");
 
         cluster.start("a");

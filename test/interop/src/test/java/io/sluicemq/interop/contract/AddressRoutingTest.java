@@ -12,7 +12,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.sluicemq.importer.ConfigImporter;
-import io.sluicemq.server.SluiceMQ;
+import io.sluicemq.server.InternalBroker;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
@@ -35,19 +35,19 @@ class AddressRoutingTest {
     @TempDir
     Path dir;
 
-    private SluiceMQ broker;
+    private InternalBroker broker;
     private AddressClients clients;
 
     private void start(String yaml) throws Exception {
         Path config = Files.writeString(
                 dir.resolve("broker.yaml"), "io-threads: 2\nstorage: {segment-size: 1MiB, sync: os}\n" + yaml);
-        broker = SluiceMQ.builder().config(config).data(dir.resolve("data")).port(0).httpPort(0).start();
+        broker = InternalBroker.builder().config(config).data(dir.resolve("data")).port(0).httpPort(0).start();
         clients = new AddressClients(broker.amqpPort(), broker.httpUri().orElseThrow());
     }
 
     @AfterEach
     void stop() {
-        try (SluiceMQ stopping = broker) {
+        try (InternalBroker stopping = broker) {
             clients.close();
             assertThat(stopping.failedTasks()).isZero();
         }

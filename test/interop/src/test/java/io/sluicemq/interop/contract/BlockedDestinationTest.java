@@ -10,7 +10,7 @@ import com.rabbitmq.client.MessageProperties;
 import io.sluicemq.harness.RawMqttClient;
 import io.sluicemq.interop.contract.ContractSession.AckMode;
 import io.sluicemq.interop.lab.WhyCommand;
-import io.sluicemq.server.SluiceMQ;
+import io.sluicemq.server.InternalBroker;
 import io.sluicemq.testkit.PagingFault;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -55,7 +55,7 @@ class BlockedDestinationTest {
     @TempDir
     Path directory;
 
-    private SluiceMQ broker;
+    private InternalBroker broker;
     private Channel admin;
 
     static List<Arguments> cases() {
@@ -71,7 +71,8 @@ class BlockedDestinationTest {
     }
 
     private void block(Cause cause) throws Exception {
-        broker = SluiceMQ.builder().config(Files.writeString(directory.resolve("sluicemq.yaml"), cause.configuration))
+        broker = InternalBroker.builder()
+                .config(Files.writeString(directory.resolve("sluicemq.yaml"), cause.configuration))
                 .port(0).data(directory.resolve("data")).start();
         admin = RabbitMqContractDriver.open(broker.amqpPort(), "guest", "guest").createChannel();
         admin.queueDeclare(BLOCKED, true, false, false, null);

@@ -6,7 +6,7 @@ import io.sluicemq.harness.ShardedBrokers;
 import io.sluicemq.security.HashedPassword;
 import io.sluicemq.server.AddressOptions;
 import io.sluicemq.server.AddressOptionsYaml;
-import io.sluicemq.server.SluiceMQ;
+import io.sluicemq.server.InternalBroker;
 import io.sluicemq.testkit.FileTrees;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -45,7 +45,7 @@ final class ContractBroker implements AutoCloseable {
                     + HashedPassword.ofConfigured(PASSWORD).exported().split(":", 2)[1] + "'");
 
     private final Path directory;
-    private SluiceMQ server;
+    private InternalBroker server;
     private Channel admin;
 
     /** One of these two is null. */
@@ -112,7 +112,7 @@ final class ContractBroker implements AutoCloseable {
         }
     }
 
-    SluiceMQ server() {
+    InternalBroker server() {
         return server;
     }
 

@@ -3,7 +3,7 @@ package io.sluicemq.interop.contract;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import io.sluicemq.server.SluiceMQ;
+import io.sluicemq.server.InternalBroker;
 import jakarta.jms.Connection;
 import jakarta.jms.DeliveryMode;
 import jakarta.jms.InvalidSelectorException;
@@ -36,12 +36,12 @@ class CrossClientConventionTest {
     private static final List<ContractClient> CLIENTS = List.of(ContractClient.ACTIVEMQ_6, ContractClient.QPID_JMS,
             ContractClient.ARTEMIS, ContractClient.QPID_0_10, ContractClient.QPID_0_9_1);
 
-    private static SluiceMQ server;
+    private static InternalBroker server;
     private static final Map<ContractClient, Connection> CONNECTIONS = new EnumMap<>(ContractClient.class);
 
     @BeforeAll
     static void start() throws Exception {
-        server = SluiceMQ.builder().port(0).start();
+        server = InternalBroker.builder().port(0).start();
         for (ContractClient client : CLIENTS) {
             CONNECTIONS.put(client, ((JmsContractDriver) client.driver)
                     .open(new ContractDriver.Settings(server.amqpPort(), "guest", "guest", client.name(), true)));

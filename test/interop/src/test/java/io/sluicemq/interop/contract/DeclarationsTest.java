@@ -7,7 +7,7 @@ import com.rabbitmq.client.Channel;
 import com.rabbitmq.client.Connection;
 import com.rabbitmq.client.MessageProperties;
 import io.sluicemq.metadata.config.format.ConfigException;
-import io.sluicemq.server.SluiceMQ;
+import io.sluicemq.server.InternalBroker;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -50,11 +50,11 @@ class DeclarationsTest {
     @TempDir
     static Path dir;
 
-    private static SluiceMQ broker;
+    private static InternalBroker broker;
 
     @BeforeAll
     static void start() throws IOException {
-        broker = SluiceMQ.builder().config(configure("")).data(dir.resolve("data")).port(0).start();
+        broker = InternalBroker.builder().config(configure("")).data(dir.resolve("data")).port(0).start();
     }
 
     private static Path configure(String moreQueues) throws IOException {
@@ -114,7 +114,7 @@ class DeclarationsTest {
             assertThat(channel.messageCount("added")).isZero();
         }
         broker.close();
-        broker = SluiceMQ.builder().config(configure("- {name: taken, arguments: {x-max-length: 0}}"))
+        broker = InternalBroker.builder().config(configure("- {name: taken, arguments: {x-max-length: 0}}"))
                 .data(dir.resolve("data")).port(0).start();
 
         assertThat(broker.reload().applied()).singleElement().asString().contains("not applied", "a.yaml:21:9");

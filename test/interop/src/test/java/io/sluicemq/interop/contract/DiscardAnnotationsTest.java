@@ -9,7 +9,7 @@ import com.rabbitmq.client.amqp.Message;
 import com.rabbitmq.client.amqp.impl.AmqpEnvironmentBuilder;
 import io.sluicemq.api.admin.Counter;
 import io.sluicemq.interop.lab.InteropFixture;
-import io.sluicemq.server.SluiceMQ;
+import io.sluicemq.server.InternalBroker;
 import java.util.Date;
 import java.util.List;
 import java.util.Map;
@@ -31,7 +31,7 @@ import org.junit.jupiter.params.provider.EnumSource;
 @Tag("full")
 class DiscardAnnotationsTest {
 
-    private static SluiceMQ server;
+    private static InternalBroker server;
     private static Environment environment;
     private static Connection connection;
 
@@ -41,7 +41,7 @@ class DiscardAnnotationsTest {
 
     @BeforeAll
     static void start() throws Exception {
-        server = SluiceMQ.builder().port(0).start();
+        server = InternalBroker.builder().port(0).start();
         environment = new AmqpEnvironmentBuilder().build();
         connection = environment.connectionBuilder().uri("amqp://guest:guest@127.0.0.1:" + server.amqpPort() + "/%2f")
                 .build();

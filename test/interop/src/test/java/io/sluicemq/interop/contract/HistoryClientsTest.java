@@ -6,7 +6,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.sluicemq.cli.admin.DeclareCommand;
 import io.sluicemq.cli.admin.ReplayCommand;
 import io.sluicemq.cli.admin.TraceCommand;
-import io.sluicemq.server.SluiceMQ;
+import io.sluicemq.server.InternalBroker;
 import jakarta.jms.Message;
 import java.io.IOException;
 import java.io.PrintWriter;
@@ -35,11 +35,12 @@ import picocli.CommandLine;
 /** Every client's messages can be traced by the IDs that its application sees, and replayed to it. */
 @Tag("full")
 class HistoryClientsTest {
-    private static SluiceMQ broker;
+    private static InternalBroker broker;
 
     @BeforeAll
     static void start(@TempDir Path directory) throws IOException {
-        broker = SluiceMQ.builder().port(0).httpPort(0).config(Files.writeString(directory.resolve("sluicemq.yaml"), """
+        broker = InternalBroker.builder().port(0).httpPort(0)
+                .config(Files.writeString(directory.resolve("sluicemq.yaml"), """
                 users: [{name: guest, password: guest, role: administrator}]
                 address-settings: [{match: '#', history-max-age: 1h}]
                 """)).start();

@@ -5,7 +5,7 @@ import static org.assertj.core.api.Assertions.catchException;
 
 import com.rabbitmq.client.Channel;
 import com.rabbitmq.client.MessageProperties;
-import io.sluicemq.server.SluiceMQ;
+import io.sluicemq.server.InternalBroker;
 import jakarta.jms.JMSException;
 import jakarta.jms.MessageConsumer;
 import java.nio.file.Files;
@@ -27,7 +27,7 @@ class LargeTransactedReceiveTest {
     @ParameterizedTest
     @EnumSource(names = {"QPID_JMS", "ARTEMIS", "QPID_0_10", "ACTIVEMQ_6"})
     void shouldNameTheLimitAndRequeueTheMessages(ContractClient client, @TempDir Path directory) throws Exception {
-        try (SluiceMQ server = start(directory);
+        try (InternalBroker server = start(directory);
                 var admin = RabbitMqContractDriver.open(server.amqpPort(), "guest", "guest")) {
             Channel channel = fill(admin.createChannel());
             ContractConnection connection = client.driver
@@ -54,7 +54,7 @@ class LargeTransactedReceiveTest {
     @ParameterizedTest
     @ValueSource(booleans = {true, false})
     void shouldCloseATransactedChannelWithoutAPrefetch(boolean acknowledges, @TempDir Path directory) throws Exception {
-        try (SluiceMQ server = start(directory);
+        try (InternalBroker server = start(directory);
                 var connection = RabbitMqContractDriver.open(server.amqpPort(), "guest", "guest")) {
             Channel admin = fill(connection.createChannel());
             Channel channel = connection.createChannel();
@@ -73,9 +73,9 @@ class LargeTransactedReceiveTest {
         }
     }
 
-    private static SluiceMQ start(Path directory) throws Exception {
+    private static InternalBroker start(Path directory) throws Exception {
         Path file = Files.writeString(directory.resolve("sluicemq.yaml"), "limits: {message-memory: 12MiB}");
-        return SluiceMQ.builder().config(file).port(0).data(directory.resolve("data")).start();
+        return InternalBroker.builder().config(file).port(0).data(directory.resolve("data")).start();
     }
 
     private static Channel fill(Channel channel) throws Exception {

@@ -4,7 +4,7 @@ import io.sluicemq.harness.CoreClient;
 import io.sluicemq.harness.RawAmqp091Client;
 import io.sluicemq.interop.lab.InteropFixture;
 import io.sluicemq.metadata.config.LimitConfigKeys;
-import io.sluicemq.server.SluiceMQ;
+import io.sluicemq.server.InternalBroker;
 import jakarta.jms.Connection;
 import jakarta.jms.Session;
 import java.net.Socket;
@@ -20,15 +20,15 @@ import org.junit.jupiter.api.Test;
 
 /** OpenWire and Core clients connect when they are created, and log in when they are first used. */
 class LateLoginTest {
-    private static SluiceMQ start() throws Exception {
-        return SluiceMQ.builder()
+    private static InternalBroker start() throws Exception {
+        return InternalBroker.builder()
                 .port(0)
                 .limit(LimitConfigKeys.HANDSHAKE_TIMEOUT, Duration.ofSeconds(1))
                 .start();
     }
 
     /** Returns when the handshake timeout of all earlier connections has passed. */
-    private static void awaitTimeout(SluiceMQ server) throws Exception {
+    private static void awaitTimeout(InternalBroker server) throws Exception {
         try (Socket socket = new Socket("127.0.0.1", server.amqpPort())) {
             socket.getOutputStream().write(RawAmqp091Client.HEADER);
             socket.getInputStream().readAllBytes();
@@ -40,8 +40,8 @@ class LateLoginTest {
     @Test
     @Tag("full")
     void shouldGiveWayToAClientThatLogsIn() throws Exception {
-        try (SluiceMQ server =
-                SluiceMQ.builder().port(0).limit(LimitConfigKeys.MAX_UNAUTHENTICATED_CONNECTIONS, 1).start()) {
+        try (InternalBroker server =
+                InternalBroker.builder().port(0).limit(LimitConfigKeys.MAX_UNAUTHENTICATED_CONNECTIONS, 1).start()) {
             ActiveMQConnectionFactory factory = new ActiveMQConnectionFactory("tcp://127.0.0.1:" + server.amqpPort());
             try (ActiveMQConnection unused = (ActiveMQConnection) factory.createConnection("guest", "guest");
                     Connection used = factory.createConnection("guest", "guest")) {
@@ -54,7 +54,7 @@ class LateLoginTest {
     @Test
     @Tag("full")
     void shouldLogInAfterTheTimeout() throws Exception {
-        try (SluiceMQ server = start()) {
+        try (InternalBroker server = start()) {
             ActiveMQConnectionFactory factory = new ActiveMQConnectionFactory("tcp://127.0.0.1:" + server.amqpPort());
             List<Object> factories = new ArrayList<>(); // HornetQ closes a factory that is unreachable
             List<Object> core = new ArrayList<>();

@@ -12,7 +12,7 @@ import io.sluicemq.harness.JavaxJmsAdapter;
 import io.sluicemq.interop.contract.ContractSession.AckMode;
 import io.sluicemq.interop.contract.ContractSession.Receiver;
 import io.sluicemq.interop.qpid.QpidClient;
-import io.sluicemq.server.SluiceMQ;
+import io.sluicemq.server.InternalBroker;
 import io.sluicemq.testkit.Checkout;
 import jakarta.jms.Connection;
 import jakarta.jms.DeliveryMode;
@@ -67,13 +67,13 @@ class PeerSemanticsTest {
     @TempDir
     Path directory;
 
-    private SluiceMQ server;
+    private InternalBroker server;
     private Channel admin;
 
     @BeforeEach
     void start() throws Exception {
         Path file = Files.writeString(directory.resolve("sluicemq.yaml"), CONFIGURATION);
-        server = SluiceMQ.builder().config(file).port(0).data(directory.resolve("data")).start();
+        server = InternalBroker.builder().config(file).port(0).data(directory.resolve("data")).start();
         admin = RabbitMqContractDriver.open(server.amqpPort(), USER, USER).createChannel();
         admin.confirmSelect();
         resources.add(admin.getConnection()::abort);
@@ -81,7 +81,7 @@ class PeerSemanticsTest {
 
     @AfterEach
     void stop() throws Exception {
-        try (SluiceMQ stopped = server) {
+        try (InternalBroker stopped = server) {
             while (!resources.isEmpty()) {
                 resources.removeLast().close();
             }
@@ -246,7 +246,8 @@ class PeerSemanticsTest {
     /** The core refuses arguments, destinations and selectors from the list itself, but only protocols see these. */
     static Stream<Arguments> refusedHeadersAndAttributes() throws IOException {
         return Files
-                .readAllLines(Checkout.root().resolve("core/broker/src/main/resources/io/sluicemq/broker/conventions.txt"))
+                .readAllLines(
+                        Checkout.root().resolve("core/broker/src/main/resources/io/sluicemq/broker/conventions.txt"))
                 .stream().map(line -> line.split(" *\\| *", -1))
                 .filter(row -> row.length == 5 && row[1].matches("header|attribute") && row[3].equals("refused"))
                 .flatMap(row -> Stream.of(row[2].split(", ")).map(name -> Arguments.of(row[0] + " " + row[1], name)));

@@ -3,7 +3,7 @@ package io.sluicemq.interop.contract;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import io.sluicemq.server.SluiceMQ;
+import io.sluicemq.server.InternalBroker;
 import jakarta.jms.Connection;
 import jakarta.jms.Session;
 import java.nio.file.Files;
@@ -28,7 +28,7 @@ class QualifiedLoginTest {
     @EnumSource(names = {"ARTEMIS", "HORNETQ", "ACTIVEMQ_6"})
     void shouldNeverGuessAVirtualHost(ContractClient client, @TempDir Path directory) throws Exception {
         Path file = Files.writeString(directory.resolve("sluicemq.yaml"), CONFIGURATION);
-        try (SluiceMQ server = SluiceMQ.builder().config(file).port(0).start()) {
+        try (InternalBroker server = InternalBroker.builder().config(file).port(0).start()) {
             send(client, server, "all");
             send(client, server, "a:two");
             send(client, server, "one");
@@ -41,7 +41,7 @@ class QualifiedLoginTest {
         }
     }
 
-    private static void send(ContractClient client, SluiceMQ server, String user) throws Exception {
+    private static void send(ContractClient client, InternalBroker server, String user) throws Exception {
         ContractDriver.Settings settings = new ContractDriver.Settings(server.amqpPort(), user, "secret", "id", true);
         try (Connection connection = ((JmsContractDriver) client.driver).open(settings)) {
             Session session = connection.createSession(false, Session.AUTO_ACKNOWLEDGE);

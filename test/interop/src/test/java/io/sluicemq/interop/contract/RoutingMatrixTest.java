@@ -8,7 +8,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.sluicemq.importer.ConfigImporter;
 import io.sluicemq.interop.contract.ContractSession.Receiver;
-import io.sluicemq.server.SluiceMQ;
+import io.sluicemq.server.InternalBroker;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -180,7 +180,7 @@ class RoutingMatrixTest {
         assertThat(imported.failed()).as("%s", imported.notes()).isFalse();
         start(imported.yaml()).close();
         for (boolean restarted : List.of(false, true)) {
-            try (SluiceMQ broker = start(restarted ? "" : declarations(cells));
+            try (InternalBroker broker = start(restarted ? "" : declarations(cells));
                     AddressClients clients = new AddressClients(broker.amqpPort(), broker.httpUri().orElseThrow())) {
                 for (Cell cell : cells) {
                     if (!restarted) {
@@ -194,10 +194,10 @@ class RoutingMatrixTest {
         }
     }
 
-    private SluiceMQ start(String yaml) throws Exception {
+    private InternalBroker start(String yaml) throws Exception {
         Path config = Files.writeString(
                 dir.resolve("broker.yaml"), "io-threads: 2\nstorage: {segment-size: 4MiB, sync: os}\n" + yaml);
-        return SluiceMQ.builder().config(config).data(dir.resolve("data")).port(0).httpPort(0).start();
+        return InternalBroker.builder().config(config).data(dir.resolve("data")).port(0).httpPort(0).start();
     }
 
     // ---- creating addresses

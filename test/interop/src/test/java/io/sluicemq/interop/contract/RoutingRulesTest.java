@@ -9,7 +9,7 @@ import com.rabbitmq.client.Connection;
 import com.rabbitmq.client.GetResponse;
 import com.rabbitmq.client.MessageProperties;
 import io.sluicemq.metadata.config.format.ConfigException;
-import io.sluicemq.server.SluiceMQ;
+import io.sluicemq.server.InternalBroker;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -56,12 +56,12 @@ class RoutingRulesTest {
     Path dir;
 
     private final List<ContractConnection> connections = new ArrayList<>();
-    private SluiceMQ broker;
+    private InternalBroker broker;
     private Connection rabbit;
     private Channel channel;
 
     private void start(String rules) throws Exception {
-        broker = SluiceMQ.builder().config(configure(rules)).data(dir.resolve("data")).port(0).start();
+        broker = InternalBroker.builder().config(configure(rules)).data(dir.resolve("data")).port(0).start();
         rabbit = RabbitMqContractDriver.open(broker.amqpPort(), "app", "secret");
         channel = rabbit.createChannel();
         channel.confirmSelect();

@@ -5,7 +5,7 @@ import static org.awaitility.Awaitility.await;
 
 import io.sluicemq.harness.CoreClient;
 import io.sluicemq.harness.EmbeddedBroker;
-import io.sluicemq.server.SluiceMQ;
+import io.sluicemq.server.InternalBroker;
 import jakarta.jms.Connection;
 import jakarta.jms.JMSException;
 import jakarta.jms.Message;
@@ -31,7 +31,7 @@ abstract class CoreTestBase {
     @TempDir
     Path directory;
 
-    SluiceMQ server;
+    InternalBroker server;
 
     private EmbeddedBroker broker;
 

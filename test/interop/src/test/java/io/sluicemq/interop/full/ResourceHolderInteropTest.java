@@ -11,8 +11,8 @@ import com.rabbitmq.client.MessageProperties;
 import io.sluicemq.broker.settings.AddressFullPolicy;
 import io.sluicemq.metadata.config.LimitConfigKeys;
 import io.sluicemq.server.AddressOptions;
-import io.sluicemq.server.SluiceMQ;
-import io.sluicemq.server.SluiceMQBuilder;
+import io.sluicemq.server.InternalBroker;
+import io.sluicemq.server.InternalBrokerBuilder;
 import io.sluicemq.testkit.PagingFault;
 import jakarta.jms.JMSException;
 import jakarta.jms.MessageConsumer;
@@ -39,22 +39,22 @@ class ResourceHolderInteropTest {
     @TempDir
     Path data;
 
-    private static SluiceMQBuilder smallBroker() {
-        return SluiceMQ.builder()
+    private static InternalBrokerBuilder smallBroker() {
+        return InternalBroker.builder()
                 .port(0)
                 .ioThreads(2)
                 .limit(LimitConfigKeys.MESSAGE_MEMORY, BUDGET)
                 .limit(LimitConfigKeys.MAX_TRANSACTION_SIZE, 10L << 20);
     }
 
-    private static jakarta.jms.Connection connectJms(SluiceMQ broker) throws JMSException {
+    private static jakarta.jms.Connection connectJms(InternalBroker broker) throws JMSException {
         var connection =
                 new JmsConnectionFactory("guest", "guest", "amqp://127.0.0.1:" + broker.amqpPort()).createConnection();
         connection.start();
         return connection;
     }
 
-    private static Connection connect(SluiceMQ broker) throws Exception {
+    private static Connection connect(InternalBroker broker) throws Exception {
         ConnectionFactory factory = new ConnectionFactory();
         factory.setUri(broker.amqpUri());
         factory.setAutomaticRecoveryEnabled(false);
@@ -63,7 +63,7 @@ class ResourceHolderInteropTest {
 
     @Test
     void shouldCommitMoreThanMemoryAndRefuseMoreThanTheLimitOverJms() throws Exception {
-        try (SluiceMQ broker = smallBroker().data(data).start();
+        try (InternalBroker broker = smallBroker().data(data).start();
                 var connection = connectJms(broker)) {
             Session session = connection.createSession(Session.SESSION_TRANSACTED);
             MessageProducer producer = session.createProducer(session.createQueue("q"));
@@ -81,7 +81,7 @@ class ResourceHolderInteropTest {
 
     @Test
     void shouldCommitMoreThanMemoryAndRefuseTooManyReturnsOverAmqp091() throws Exception {
-        try (SluiceMQ broker = smallBroker().data(data).start();
+        try (InternalBroker broker = smallBroker().data(data).start();
                 Connection connection = connect(broker)) {
             Channel channel = connection.createChannel();
             channel.queueDeclare("q", true, false, false, null);
@@ -101,7 +101,7 @@ class ResourceHolderInteropTest {
     @Test
     void shouldReplaceTheMessagesOfAFullQueueInJmsTransactions() throws Exception {
         AddressOptions limit = AddressOptions.match("q").maxSizeMessages(3).fullPolicy(AddressFullPolicy.BLOCK);
-        try (SluiceMQ broker = smallBroker().addressSettings(limit).start();
+        try (InternalBroker broker = smallBroker().addressSettings(limit).start();
                 var connection = connectJms(broker)) {
             Session session = connection.createSession(Session.SESSION_TRANSACTED);
             Queue queue = session.createQueue("q");
@@ -122,7 +122,7 @@ class ResourceHolderInteropTest {
     @Test
     void shouldServeBystandersWhileManyConnectionsAreBlocked() throws Exception {
         List<Connection> blocked = new ArrayList<>();
-        try (SluiceMQ broker = smallBroker().start();
+        try (InternalBroker broker = smallBroker().start();
                 Connection bystander = connect(broker)) {
             bystander.createChannel().queueDeclare("full", false, false, false, null);
             PagingFault.inject(broker, "full");
@@ -159,7 +159,7 @@ class ResourceHolderInteropTest {
     }
 
     /** The connection also has a link to the full queue, which must not block the other link. */
-    private static void assertJmsRoundTrips(SluiceMQ broker) throws JMSException {
+    private static void assertJmsRoundTrips(InternalBroker broker) throws JMSException {
         try (var connection = connectJms(broker)) {
             Session session = connection.createSession();
             session.createProducer(session.createQueue("full"));

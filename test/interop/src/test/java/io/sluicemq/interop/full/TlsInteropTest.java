@@ -11,7 +11,7 @@ import com.rabbitmq.client.DefaultSaslConfig;
 import com.rabbitmq.client.ShutdownSignalException;
 import io.sluicemq.interop.lab.Spec;
 import io.sluicemq.interop.qpid.QpidClient;
-import io.sluicemq.server.SluiceMQ;
+import io.sluicemq.server.InternalBroker;
 import io.sluicemq.testkit.LogCapture;
 import io.sluicemq.testkit.TestCertificates;
 import jakarta.jms.JMSContext;
@@ -51,7 +51,7 @@ class TlsInteropTest {
     static Path dir;
 
     private static TestCertificates certificates;
-    private static SluiceMQ broker;
+    private static InternalBroker broker;
 
     @BeforeAll
     static void start() throws IOException {
@@ -72,7 +72,7 @@ class TlsInteropTest {
                   - {name: ann, password: secret}
                 """.formatted(certificates.certificate("server"), certificates.key("server"),
                 certificates.certificate("ca")));
-        broker = SluiceMQ.builder().config(config).start();
+        broker = InternalBroker.builder().config(config).start();
     }
 
     @AfterAll

@@ -14,7 +14,7 @@ import io.sluicemq.harness.RawMqttClient;
 import io.sluicemq.harness.StompClient;
 import io.sluicemq.interop.lab.WhyCommand;
 import io.sluicemq.metadata.config.StorageConfigKeys;
-import io.sluicemq.server.SluiceMQ;
+import io.sluicemq.server.InternalBroker;
 import io.sluicemq.testkit.StallFault;
 import java.io.IOException;
 import java.net.InetAddress;
@@ -53,7 +53,7 @@ class WaitReasonTest {
     Path directory;
 
     private final Deque<AutoCloseable> resources = new ArrayDeque<>();
-    private SluiceMQ broker;
+    private InternalBroker broker;
     private Channel channel;
     private volatile Throwable loadFailure;
 
@@ -255,11 +255,11 @@ class WaitReasonTest {
 
     private void start(String configuration) throws Exception {
         Path file = Files.writeString(directory.resolve("sluicemq.yaml"), "io-threads: 2\n" + configuration);
-        use(closing(SluiceMQ.builder().config(file).port(0).data(directory.resolve("data"))
+        use(closing(InternalBroker.builder().config(file).port(0).data(directory.resolve("data"))
                 .storage(StorageConfigKeys.SEGMENT_SIZE, 4L << 20).start()));
     }
 
-    private void use(SluiceMQ started) throws Exception {
+    private void use(InternalBroker started) throws Exception {
         broker = started;
         channel = connect();
         channel.queueDeclare(QUEUE, true, false, false, null);

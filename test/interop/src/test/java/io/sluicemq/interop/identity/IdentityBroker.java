@@ -5,7 +5,7 @@ import static org.awaitility.Awaitility.await;
 
 import com.rabbitmq.client.Connection;
 import com.rabbitmq.client.ConnectionFactory;
-import io.sluicemq.server.SluiceMQ;
+import io.sluicemq.server.InternalBroker;
 import io.sluicemq.testkit.MetricsAssertions;
 import java.io.IOException;
 import java.net.URI;
@@ -39,7 +39,7 @@ public final class IdentityBroker implements AutoCloseable {
 
     static final Duration TIMEOUT = Duration.ofSeconds(60);
 
-    final SluiceMQ server;
+    final InternalBroker server;
 
     private final Path file;
     private final HttpClient http = HttpClient.newBuilder().version(HttpClient.Version.HTTP_1_1).build();
@@ -47,7 +47,7 @@ public final class IdentityBroker implements AutoCloseable {
 
     public IdentityBroker(Path directory, String configuration) throws IOException {
         file = Files.writeString(directory.resolve("sluicemq.yaml"), configuration);
-        server = SluiceMQ.builder().config(file).ioThreads(2).port(0).httpPort(0).start();
+        server = InternalBroker.builder().config(file).ioThreads(2).port(0).httpPort(0).start();
     }
 
     public int port() {

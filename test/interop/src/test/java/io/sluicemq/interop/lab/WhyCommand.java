@@ -5,7 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.sluicemq.adminapi.RecordJson;
 import io.sluicemq.adminapi.flow.WhyReport;
 import io.sluicemq.cli.admin.WhyBlockedCommand;
-import io.sluicemq.server.SluiceMQ;
+import io.sluicemq.server.InternalBroker;
 import java.io.PrintWriter;
 import java.io.StringWriter;
 import java.util.HashMap;
@@ -19,7 +19,7 @@ public final class WhyCommand {
     private WhyCommand() {}
 
     /** Returns the holder for the label of each reason for which a connection waits. */
-    public static Map<String, String> waits(SluiceMQ broker) {
+    public static Map<String, String> waits(InternalBroker broker) {
         StringWriter out = new StringWriter();
         int exitCode = new CommandLine(new WhyBlockedCommand()).setCaseInsensitiveEnumValuesAllowed(true)
                 .setOut(new PrintWriter(out, true)).setErr(new PrintWriter(out, true))

@@ -4,7 +4,7 @@ import static io.sluicemq.testkit.MetricsAssertions.awaitMetrics;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.sluicemq.server.SluiceMQ;
+import io.sluicemq.server.InternalBroker;
 import io.sluicemq.testkit.TestCertificates;
 import jakarta.jms.Connection;
 import jakarta.jms.ConnectionFactory;
@@ -75,7 +75,7 @@ class CoreAndOpenWireDeploymentTest extends LinkedBrokers {
                 listeners: {amqp: {port: 0}, amqps: {port: 0, tls: {certificate: '%s', key: '%s'}}}
                 address-settings: [{match: orders, max-size-messages: 1, address-full-policy: block}]
                 """.formatted(certificates.certificate("server"), certificates.key("server")));
-        SluiceMQ broker = closing(SluiceMQ.builder().config(config).httpPort(0).start());
+        InternalBroker broker = closing(InternalBroker.builder().config(config).httpPort(0).start());
         ConnectionFactory factory = secure(protocol, broker.port("amqps"), certificates.trustStore());
         Session sending = session(factory);
         Queue orders = sending.createQueue("orders");
@@ -137,7 +137,7 @@ class CoreAndOpenWireDeploymentTest extends LinkedBrokers {
         return message;
     }
 
-    private static String get(SluiceMQ broker, String path) throws IOException {
+    private static String get(InternalBroker broker, String path) throws IOException {
         URLConnection request = URI.create(broker.httpUri().orElseThrow()).resolve(path).toURL().openConnection();
         request.setRequestProperty(
                 "Authorization", "Basic " + Base64.getEncoder().encodeToString("guest:guest".getBytes(UTF_8)));

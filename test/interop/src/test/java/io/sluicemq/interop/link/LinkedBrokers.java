@@ -11,7 +11,7 @@ import io.sluicemq.harness.EmbeddedBroker;
 import io.sluicemq.harness.JmsLibrary;
 import io.sluicemq.harness.RealClients;
 import io.sluicemq.metadata.config.StorageConfigKeys;
-import io.sluicemq.server.SluiceMQ;
+import io.sluicemq.server.InternalBroker;
 import jakarta.jms.Session;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -89,7 +89,7 @@ abstract class LinkedBrokers {
     /** A broker with an AMQP 0-9-1 client connection. */
     final class Node {
 
-        final SluiceMQ broker;
+        final InternalBroker broker;
         final Channel channel;
         private final EmbeddedBroker handle;
         private final Path file;

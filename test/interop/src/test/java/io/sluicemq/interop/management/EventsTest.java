@@ -10,8 +10,8 @@ import com.rabbitmq.client.Delivery;
 import io.sluicemq.api.admin.Counter;
 import io.sluicemq.broker.settings.SlowConsumerPolicy;
 import io.sluicemq.server.AddressOptions;
+import io.sluicemq.server.InternalBroker;
 import io.sluicemq.server.SlowConsumerOptions;
-import io.sluicemq.server.SluiceMQ;
 import jakarta.jms.Connection;
 import jakarta.jms.DeliveryMode;
 import jakarta.jms.JMSException;
@@ -217,7 +217,7 @@ class EventsTest extends ManagedBroker {
                   - {name: to-b, urls: ["amqp://127.0.0.1:%d"], user: peer, password: secret, queues: [q]}
                 """.formatted(broker.amqpPort()));
 
-        try (SluiceMQ _ = SluiceMQ.builder().config(file).port(0).start()) {
+        try (InternalBroker _ = InternalBroker.builder().config(file).port(0).start()) {
             assertThat(next(notifications).getStringProperty("_AMQ_NotifType")).isEqualTo("BRIDGE_STARTED");
         }
 

@@ -3,7 +3,7 @@ package io.sluicemq.interop.management;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.rabbitmq.client.Channel;
-import io.sluicemq.server.SluiceMQ;
+import io.sluicemq.server.InternalBroker;
 import jakarta.jms.Connection;
 import jakarta.jms.ConnectionFactory;
 import jakarta.jms.JMSException;
@@ -53,18 +53,18 @@ abstract class ManagedBroker {
 
     private final Deque<AutoCloseable> clients = new ArrayDeque<>();
     private Path directory;
-    SluiceMQ broker;
+    InternalBroker broker;
 
     @BeforeEach
     void start(@TempDir Path temporary) throws Exception {
         directory = temporary;
         Path file = Files.writeString(directory.resolve("sluicemq.yaml"), CONFIGURATION);
-        broker = SluiceMQ.builder().config(file).port(0).ioThreads(2).data(directory.resolve("data")).start();
+        broker = InternalBroker.builder().config(file).port(0).ioThreads(2).data(directory.resolve("data")).start();
     }
 
     @AfterEach
     void stop() throws Exception {
-        try (SluiceMQ running = broker) {
+        try (InternalBroker running = broker) {
             while (!clients.isEmpty()) {
                 clients.pop().close();
             }

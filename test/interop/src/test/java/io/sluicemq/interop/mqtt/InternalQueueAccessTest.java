@@ -13,7 +13,7 @@ import io.sluicemq.api.users.AdminRole;
 import io.sluicemq.harness.EmbeddedBroker;
 import io.sluicemq.harness.RawMqttClient;
 import io.sluicemq.harness.RealClients;
-import io.sluicemq.server.SluiceMQ;
+import io.sluicemq.server.InternalBroker;
 import java.io.IOException;
 import java.net.URI;
 import java.net.http.HttpClient;
@@ -55,7 +55,7 @@ class InternalQueueAccessTest {
                 channel.basicQos(1);
             });
 
-    private SluiceMQ broker;
+    private InternalBroker broker;
 
     private int http(String user, String method, String path, String json) throws Exception {
         HttpRequest request = HttpRequest.newBuilder(URI.create(broker.httpUri().orElseThrow()).resolve("/api/" + path))

@@ -11,7 +11,7 @@ import io.sluicemq.harness.RawMqttClient;
 import io.sluicemq.harness.RawMqttClient.Packet;
 import io.sluicemq.harness.RawMqttClient.Will;
 import io.sluicemq.interop.lab.InteropFixture;
-import io.sluicemq.server.SluiceMQ;
+import io.sluicemq.server.InternalBroker;
 import java.io.EOFException;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -46,26 +46,26 @@ class MqttConfigurationTest {
         }
     }
 
-    private SluiceMQ start(String yaml) throws IOException {
+    private InternalBroker start(String yaml) throws IOException {
         Path file = Files.writeString(directory.resolve(resources.size() + ".yaml"), USERS + yaml);
-        SluiceMQ broker = SluiceMQ.builder().config(file).port(0).start();
+        InternalBroker broker = InternalBroker.builder().config(file).port(0).start();
         resources.add(broker);
         return broker;
     }
 
-    private RawMqttClient dial(SluiceMQ broker, int version) throws IOException {
+    private RawMqttClient dial(InternalBroker broker, int version) throws IOException {
         RawMqttClient client = new RawMqttClient(broker.amqpPort(), version, MqttTest.TIMEOUT);
         resources.add(client);
         return client;
     }
 
-    private RawMqttClient connect(SluiceMQ broker, int version, String user, String id) throws IOException {
+    private RawMqttClient connect(InternalBroker broker, int version, String user, String id) throws IOException {
         RawMqttClient client = dial(broker, version);
         client.connect(id, true, "", null, user, "secret");
         return client;
     }
 
-    private int refusal(SluiceMQ broker, String user, String password, String id, Will will) throws IOException {
+    private int refusal(InternalBroker broker, String user, String password, String id, Will will) throws IOException {
         RawMqttClient client = dial(broker, 5);
         client.writeConnect(id, true, "", will, user, password);
         return client.expect(CONNACK).reason();
@@ -73,7 +73,7 @@ class MqttConfigurationTest {
 
     @Test
     void shouldConfineADeviceToItsTopicsAndItsSession() throws IOException {
-        SluiceMQ broker = start("");
+        InternalBroker broker = start("");
         RawMqttClient device = connect(broker, 5, "device", "a");
         assertThat(device.subscribe("d/a/#", 1, "")).isEqualTo(1);
         assertThat(device.subscribe("d/b/+", 1, "")).isEqualTo(0x87);
@@ -95,7 +95,7 @@ class MqttConfigurationTest {
 
     @Test
     void shouldCapTheSessionExpiryAndDropQos0BeyondTheParkingLimit() throws IOException {
-        SluiceMQ broker = start("""
+        InternalBroker broker = start("""
                 mqtt: {max-session-expiry: 1s}
                 limits: {blocked-publish-disk: 16MiB}
                 address-settings: [{match: full, max-size-messages: 1, address-full-policy: block}]
@@ -117,7 +117,7 @@ class MqttConfigurationTest {
 
     @Test
     void shouldKeepAnotherUserFromASessionWhoseQueueHasNoSubscription() throws IOException {
-        SluiceMQ broker = start("");
+        InternalBroker broker = start("");
         RawMqttClient device = dial(broker, 5);
         device.connect("a", true, KEEP_SESSION, null, "device", "secret");
         device.subscribe("d/a", 1, "");
@@ -130,7 +130,7 @@ class MqttConfigurationTest {
 
     @Test
     void shouldKeepAnotherUserFromASessionWithADelayedWillOrAnIncompletePublish() throws IOException {
-        SluiceMQ broker = start("");
+        InternalBroker broker = start("");
         RawMqttClient device = dial(broker, 5);
         device.connect("a", true, KEEP_SESSION, null, "device", "secret");
         assertThat(publishWithoutRelease(device, "d/a", 1)).isZero();
@@ -151,7 +151,7 @@ class MqttConfigurationTest {
 
     @Test
     void shouldLeaveTopologyMemoryToOthersIfAPublisherNeverReleasesItsIdentifiers() throws IOException {
-        SluiceMQ broker = start("limits: {topology-memory: 1MiB}");
+        InternalBroker broker = start("limits: {topology-memory: 1MiB}");
         int accepted = 0;
         RawMqttClient greedy = null;
         do {
@@ -175,7 +175,7 @@ class MqttConfigurationTest {
 
     @Test
     void shouldDeliverOneQos2MessageAtATimeWhileTopologyMemoryIsShort() throws IOException {
-        SluiceMQ broker = start("limits: {topology-memory: 1MiB}");
+        InternalBroker broker = start("limits: {topology-memory: 1MiB}");
         RawMqttClient subscriber = connect(broker, 5, "ann", "");
         subscriber.subscribe("t", 2, "");
         int filters = 0;
@@ -198,7 +198,7 @@ class MqttConfigurationTest {
 
     @Test
     void shouldNotLetAbandonedEmptySessionsExhaustTheTopologyMemory() throws IOException {
-        SluiceMQ broker = start("limits: {topology-memory: 1MiB}");
+        InternalBroker broker = start("limits: {topology-memory: 1MiB}");
         RawMqttClient subscriber = dial(broker, 4);
         subscriber.connect("kept", false, "", null, "ann", "secret");
         subscriber.subscribe("t", 1, "");
@@ -225,7 +225,8 @@ class MqttConfigurationTest {
 
     @Test
     void shouldStoreABlockedQos2PublishOnceIfItsConnectionIsLost() throws IOException {
-        SluiceMQ broker = start("address-settings: [{match: full, max-size-messages: 1, address-full-policy: block}]");
+        InternalBroker broker =
+                start("address-settings: [{match: full, max-size-messages: 1, address-full-policy: block}]");
         RawMqttClient subscriber = connect(broker, 5, "ann", "");
         subscriber.subscribe("full", 1, "");
         RawMqttClient lost = dial(broker, 5);
@@ -250,8 +251,8 @@ class MqttConfigurationTest {
 
     @Test
     void shouldReceiveFromALinkedBroker() throws IOException {
-        SluiceMQ upstream = start("");
-        SluiceMQ downstream = start("""
+        InternalBroker upstream = start("");
+        InternalBroker downstream = start("""
                 federations: [{name: f, urls: ["amqp://127.0.0.1:%d"], user: ann, password: secret, topics: ["t.#"]}]
                 """.formatted(upstream.amqpPort()));
         RawMqttClient subscriber = connect(downstream, 5, "ann", "");
@@ -268,7 +269,7 @@ class MqttConfigurationTest {
 
     @Test
     void shouldNarrowAFilterToTheTopicsThatItsUserMayRead() throws IOException {
-        SluiceMQ broker = start("");
+        InternalBroker broker = start("");
         RawMqttClient ann = connect(broker, 5, "ann", "");
         ann.send("a", 3, "secret");
         ann.send("d/a/r", 3, "retained");
@@ -293,7 +294,8 @@ class MqttConfigurationTest {
     @Test
     void shouldNarrowAStoredFilterAfterItsUserHasLostPermissions() throws IOException {
         Path file = Files.writeString(directory.resolve("durable.yaml"), USERS.replace(".{client-id}", ""));
-        try (SluiceMQ broker = SluiceMQ.builder().config(file).port(0).data(directory.resolve("data")).start()) {
+        try (InternalBroker broker =
+                InternalBroker.builder().config(file).port(0).data(directory.resolve("data")).start()) {
             RawMqttClient device = dial(broker, 5);
             device.connect("a", true, KEEP_SESSION, null, "device", "secret");
             device.subscribe("d/#", 1, "");
@@ -304,7 +306,7 @@ class MqttConfigurationTest {
             ann.disconnect();
         }
         Files.writeString(file, USERS);
-        SluiceMQ broker = SluiceMQ.builder().config(file).port(0).data(directory.resolve("data")).start();
+        InternalBroker broker = InternalBroker.builder().config(file).port(0).data(directory.resolve("data")).start();
         resources.add(broker);
         RawMqttClient device = dial(broker, 5);
         device.connect("a", false, KEEP_SESSION, null, "device", "secret");

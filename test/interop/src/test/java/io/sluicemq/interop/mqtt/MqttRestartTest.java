@@ -13,7 +13,7 @@ import com.rabbitmq.client.ConnectionFactory;
 import io.sluicemq.harness.RawMqttClient;
 import io.sluicemq.harness.RawMqttClient.Will;
 import io.sluicemq.metadata.config.StorageConfigKeys;
-import io.sluicemq.server.SluiceMQ;
+import io.sluicemq.server.InternalBroker;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -32,7 +32,8 @@ class MqttRestartTest {
     @TempDir
     Path data;
 
-    private static RawMqttClient connect(SluiceMQ broker, String id, Will will, boolean present) throws IOException {
+    private static RawMqttClient connect(InternalBroker broker, String id, Will will, boolean present)
+            throws IOException {
         RawMqttClient client = new RawMqttClient(broker.amqpPort(), 5, MqttTest.TIMEOUT);
         assertThat(client.connect(id, false, KEEP_SESSION, will, "guest", "guest")).isEqualTo(present);
         return client;
@@ -43,7 +44,7 @@ class MqttRestartTest {
     void shouldStoreAQos2MessageOnceInAQueueThatRejectsOverflow(@TempDir Path crashed) throws Exception {
         byte[] body = "exactly once".getBytes(UTF_8);
         Path segment = Path.of("log", "0000000000000000.log");
-        try (SluiceMQ broker = startSmall(data);
+        try (InternalBroker broker = startSmall(data);
                 Connection amqp = connectAmqp(broker);
                 RawMqttClient publisher = connect(broker, "p", null, false)) {
             Channel channel = amqp.createChannel();
@@ -61,7 +62,7 @@ class MqttRestartTest {
             Files.createDirectory(crashed.resolve("log"));
             Files.write(crashed.resolve(segment), journal);
         }
-        try (SluiceMQ broker = startSmall(crashed);
+        try (InternalBroker broker = startSmall(crashed);
                 Connection amqp = connectAmqp(broker);
                 RawMqttClient publisher = connect(broker, "p", null, true)) {
             Channel channel = amqp.createChannel();
@@ -85,7 +86,7 @@ class MqttRestartTest {
 
     @Test
     void shouldNotRetainAMessageThatALengthLimitRejects() throws Exception {
-        try (SluiceMQ broker = startSmall(data);
+        try (InternalBroker broker = startSmall(data);
                 Connection amqp = connectAmqp(broker);
                 RawMqttClient publisher = connect(broker, "p", null, false)) {
             Channel channel = amqp.createChannel();
@@ -107,18 +108,19 @@ class MqttRestartTest {
             connect(broker, "v", new Will(40, "", "u", "fits too"), false).close();
             MqttTest.expect(publisher, "fits too", 0);
         }
-        try (SluiceMQ broker = startSmall(data);
+        try (InternalBroker broker = startSmall(data);
                 RawMqttClient subscriber = connect(broker, "s", null, false)) {
             subscriber.subscribe("t", 0, "");
             MqttTest.expect(subscriber, "first", 1);
         }
     }
 
-    private static SluiceMQ startSmall(Path directory) {
-        return SluiceMQ.builder().port(0).data(directory).storage(StorageConfigKeys.SEGMENT_SIZE, 1L << 20).start();
+    private static InternalBroker startSmall(Path directory) {
+        return InternalBroker.builder().port(0).data(directory).storage(StorageConfigKeys.SEGMENT_SIZE, 1L << 20)
+                .start();
     }
 
-    private static Connection connectAmqp(SluiceMQ broker) throws Exception {
+    private static Connection connectAmqp(InternalBroker broker) throws Exception {
         ConnectionFactory factory = new ConnectionFactory();
         factory.setUri(broker.amqpUri());
         return factory.newConnection();
@@ -127,7 +129,7 @@ class MqttRestartTest {
     @Test
     void shouldKeepSessionsRetainedMessagesAndDelayedWills() throws IOException {
         int id;
-        try (SluiceMQ broker = SluiceMQ.builder().port(0).data(data).start();
+        try (InternalBroker broker = InternalBroker.builder().port(0).data(data).start();
                 RawMqttClient subscriber = connect(broker, "s", null, false);
                 RawMqttClient publisher = connect(broker, "p", null, false);
                 RawMqttClient _ = connect(broker, "w", new Will(8, "1800000e10", "t", "will"), false)) {
@@ -139,7 +141,7 @@ class MqttRestartTest {
             publisher.expect(PUBREC);
             id = subscriber.expect(PUBLISH).id();
         }
-        try (SluiceMQ broker = SluiceMQ.builder().port(0).data(data).start();
+        try (InternalBroker broker = InternalBroker.builder().port(0).data(data).start();
                 RawMqttClient subscriber = connect(broker, "s", null, true);
                 RawMqttClient publisher = connect(broker, "p", null, true);
                 RawMqttClient successor = new RawMqttClient(broker.amqpPort(), 5, MqttTest.TIMEOUT)) {
@@ -158,7 +160,7 @@ class MqttRestartTest {
     void shouldKeepLongTopicsAndFilters() throws Exception {
         List<String> topics = List.of("a/" + "é".repeat(149), "b" + "/level".repeat(255), "c".repeat(0xFFFF));
         String willTopic = "w".repeat(20_000);
-        try (SluiceMQ broker = SluiceMQ.builder().port(0).data(data).start();
+        try (InternalBroker broker = InternalBroker.builder().port(0).data(data).start();
                 Connection amqp = connectAmqp(broker);
                 RawMqttClient subscriber = connect(broker, "s", null, false);
                 RawMqttClient member = connect(broker, "m", null, false);
@@ -178,7 +180,7 @@ class MqttRestartTest {
             }
             publisher.drop();
         }
-        try (SluiceMQ broker = SluiceMQ.builder().port(0).data(data).start();
+        try (InternalBroker broker = InternalBroker.builder().port(0).data(data).start();
                 Connection amqp = connectAmqp(broker);
                 RawMqttClient subscriber = connect(broker, "s", null, true);
                 RawMqttClient member = connect(broker, "m", null, true);

@@ -8,7 +8,7 @@ import io.sluicemq.interop.lab.DisabledOnRabbitMq;
 import io.sluicemq.interop.lab.InteropFixture;
 import io.sluicemq.metadata.config.LimitConfigKeys;
 import io.sluicemq.protocol.openwire.codec.OpenWireFrames;
-import io.sluicemq.server.SluiceMQ;
+import io.sluicemq.server.InternalBroker;
 import io.sluicemq.testkit.PagingFault;
 import jakarta.jms.Connection;
 import jakarta.jms.DeliveryMode;
@@ -40,7 +40,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 @DisabledOnRabbitMq("OpenWire")
 @Tag("full")
 class OpenWireLimitsTest extends OpenWireTestBase {
-    private static ActiveMQConnection login(SluiceMQ broker, String user) throws JMSException {
+    private static ActiveMQConnection login(InternalBroker broker, String user) throws JMSException {
         String url = "tcp://127.0.0.1:" + broker.amqpPort();
         Connection connection = new ActiveMQConnectionFactory(url).createConnection(user, user);
         connection.start();
@@ -49,7 +49,8 @@ class OpenWireLimitsTest extends OpenWireTestBase {
 
     @Test
     void shouldRefuseAnOversizedMessageAndItsTransaction() throws Exception {
-        try (SluiceMQ broker = SluiceMQ.builder().port(0).limit(LimitConfigKeys.MAX_MESSAGE_SIZE, 2L << 20).start();
+        try (InternalBroker broker =
+                InternalBroker.builder().port(0).limit(LimitConfigKeys.MAX_MESSAGE_SIZE, 2L << 20).start();
                 Connection connection = login(broker, "guest")) {
             Session session = session(connection);
             Session transacted = connection.createSession(true, Session.SESSION_TRANSACTED);
@@ -93,8 +94,9 @@ class OpenWireLimitsTest extends OpenWireTestBase {
     @Test
     void shouldConsumeOnAConnectionThatAnAlarmBlocks() throws Exception {
         try (BrokerWarningLog log = BrokerWarningLog.listen();
-                SluiceMQ broker =
-                        SluiceMQ.builder().port(0).ioThreads(2).limit(LimitConfigKeys.MESSAGE_MEMORY, 8L << 20).start();
+                InternalBroker broker =
+                        InternalBroker.builder().port(0).ioThreads(2).limit(LimitConfigKeys.MESSAGE_MEMORY, 8L << 20)
+                                .start();
                 Connection connection = login(broker, "guest")) {
             Session session = session(connection);
             Queue queue = session.createQueue("q");
@@ -133,7 +135,7 @@ class OpenWireLimitsTest extends OpenWireTestBase {
                     password: other
                     permissions: [{virtual-host: /, configure: [], write: [], read: [q]}]
                 """);
-        try (SluiceMQ broker = SluiceMQ.builder().config(file).port(0).start();
+        try (InternalBroker broker = InternalBroker.builder().config(file).port(0).start();
                 Connection requester = login(broker, "app")) {
             Session session = session(requester);
             Queue queue = session.createQueue("q");

@@ -9,7 +9,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.sluicemq.interop.lab.InteropFixture;
-import io.sluicemq.server.SluiceMQ;
+import io.sluicemq.server.InternalBroker;
 import io.sluicemq.testkit.TcpProxy;
 import jakarta.jms.Connection;
 import jakarta.jms.JMSException;
@@ -54,7 +54,7 @@ class OpenWireXaReplayTest {
     @TempDir
     Path directory;
 
-    private SluiceMQ broker;
+    private InternalBroker broker;
     private TcpProxy proxy;
     private XAConnection connection;
     private XASession session;
@@ -76,14 +76,14 @@ class OpenWireXaReplayTest {
 
     @AfterEach
     void close() throws Exception {
-        try (SluiceMQ _ = broker; TcpProxy _ = proxy) {
+        try (InternalBroker _ = broker; TcpProxy _ = proxy) {
             connection.close();
         }
     }
 
     private void startBroker() throws Exception {
         Path config = Files.writeString(directory.resolve("sluicemq.yaml"), "storage: {segment-size: 4MiB}");
-        broker = SluiceMQ.builder().config(config).port(0).httpPort(0).data(directory.resolve("data")).start();
+        broker = InternalBroker.builder().config(config).port(0).httpPort(0).data(directory.resolve("data")).start();
     }
 
     @ParameterizedTest

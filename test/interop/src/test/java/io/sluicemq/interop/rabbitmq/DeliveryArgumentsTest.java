@@ -11,7 +11,7 @@ import io.sluicemq.interop.lab.AmqpCloseReason;
 import io.sluicemq.interop.lab.InteropFixture;
 import io.sluicemq.metadata.config.LimitConfigKeys;
 import io.sluicemq.server.AddressOptions;
-import io.sluicemq.server.SluiceMQ;
+import io.sluicemq.server.InternalBroker;
 import jakarta.jms.Session;
 import jakarta.jms.TransactionRolledBackException;
 import java.io.IOException;
@@ -32,13 +32,13 @@ class DeliveryArgumentsTest {
 
     private static final Map<String, Object> TIMEOUT = Map.of("x-consumer-timeout", 200);
 
-    private SluiceMQ broker;
+    private InternalBroker broker;
     private Connection connection;
     private Channel channel;
 
     @BeforeEach
     void start() throws Exception {
-        broker = SluiceMQ.builder()
+        broker = InternalBroker.builder()
                 .port(0)
                 .ioThreads(2)
                 .limit(LimitConfigKeys.TRANSACTION_TIMEOUT, Duration.ofMillis(200))

@@ -7,8 +7,8 @@ import ch.qos.logback.classic.Level;
 import com.rabbitmq.client.ConnectionFactory;
 import com.rabbitmq.client.DefaultSaslConfig;
 import io.sluicemq.metadata.config.format.ConfigException;
+import io.sluicemq.server.InternalBroker;
 import io.sluicemq.server.ReloadResult;
-import io.sluicemq.server.SluiceMQ;
 import io.sluicemq.testkit.LogCapture;
 import io.sluicemq.testkit.TestCertificates;
 import java.io.IOException;
@@ -36,7 +36,7 @@ class CertificatesTest {
     private static TestCertificates certificates;
     private static Path certificate;
     private static Path key;
-    private static SluiceMQ broker;
+    private static InternalBroker broker;
 
     @BeforeAll
     static void start() throws IOException {
@@ -52,7 +52,7 @@ class CertificatesTest {
         broker = startBroker();
     }
 
-    private static SluiceMQ startBroker() throws IOException {
+    private static InternalBroker startBroker() throws IOException {
         Path config = Files.writeString(directory.resolve("broker.yaml"), """
                 listeners:
                   amqps:
@@ -66,7 +66,7 @@ class CertificatesTest {
                 users:
                   - {name: ann, password: secret}
                 """.formatted(certificate, key, certificates.certificate("ca")));
-        return SluiceMQ.builder().config(config).start();
+        return InternalBroker.builder().config(config).start();
     }
 
     @AfterAll
@@ -83,7 +83,7 @@ class CertificatesTest {
         return client(broker, certificates.client(alias));
     }
 
-    private static ConnectionFactory client(SluiceMQ other, SSLContext context) {
+    private static ConnectionFactory client(InternalBroker other, SSLContext context) {
         var factory = new ConnectionFactory();
         factory.setHost("127.0.0.1");
         factory.setPort(other.port("amqps"));
@@ -113,7 +113,7 @@ class CertificatesTest {
     /** Uses a separate broker because the log line is limited to one per ten seconds. */
     @Test
     void shouldRefuseAndLogUnknownIssuer() throws Exception {
-        try (SluiceMQ other = startBroker()) {
+        try (InternalBroker other = startBroker()) {
             assertRefused(client(other, certificates.clientIgnoringIssuers("forged")),
                     "client certificate was not issued by a CA in client-ca");
         }

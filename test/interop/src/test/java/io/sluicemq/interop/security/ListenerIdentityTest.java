@@ -6,7 +6,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import com.rabbitmq.client.AuthenticationFailureException;
 import com.rabbitmq.client.Connection;
 import com.rabbitmq.client.ConnectionFactory;
-import io.sluicemq.server.SluiceMQ;
+import io.sluicemq.server.InternalBroker;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.Socket;
@@ -33,11 +33,11 @@ class ListenerIdentityTest {
     @TempDir
     private static Path directory;
 
-    private static SluiceMQ broker;
+    private static InternalBroker broker;
 
     @BeforeAll
     static void start() throws IOException {
-        broker = SluiceMQ.builder().config(Files.writeString(directory.resolve("sluicemq.yaml"), """
+        broker = InternalBroker.builder().config(Files.writeString(directory.resolve("sluicemq.yaml"), """
                 listeners:
                   direct: {port: 0, sasl-mechanisms: [AMQPLAIN]}
                   other: {port: 0, trusted-proxies: [10.0.0.0/8, '::1']}

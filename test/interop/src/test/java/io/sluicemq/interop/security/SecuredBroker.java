@@ -7,7 +7,7 @@ import io.sluicemq.api.users.UserChange;
 import io.sluicemq.api.users.UserDirectory;
 import io.sluicemq.interop.qpid.QpidClient;
 import io.sluicemq.security.HashedPassword;
-import io.sluicemq.server.SluiceMQ;
+import io.sluicemq.server.InternalBroker;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.Files;
@@ -33,7 +33,7 @@ final class SecuredBroker implements AutoCloseable {
     /** Hashing takes seconds on a busy machine, so all brokers share one result. */
     private static final String HASH = HashedPassword.of(PASSWORD).exported();
 
-    final SluiceMQ broker;
+    final InternalBroker broker;
 
     SecuredBroker(Path directory) {
         this(directory, "{}");
@@ -41,7 +41,7 @@ final class SecuredBroker implements AutoCloseable {
 
     /** Starts the broker with additional YAML configuration. */
     SecuredBroker(Path directory, String configuration) {
-        broker = SluiceMQ.builder().config(file(directory, configuration)).port(0).data(directory.resolve("data"))
+        broker = InternalBroker.builder().config(file(directory, configuration)).port(0).data(directory.resolve("data"))
                 .virtualHosts("/", "other", "/other").start();
         users().put(BOSS, user(Optional.of(AdminRole.ADMINISTRATOR)), BY);
         users().put(ANN, user(Optional.empty()), BY);

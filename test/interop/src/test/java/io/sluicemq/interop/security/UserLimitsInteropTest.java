@@ -10,7 +10,7 @@ import io.sluicemq.api.admin.Counter;
 import io.sluicemq.api.users.UserChange;
 import io.sluicemq.api.users.UserLimit;
 import io.sluicemq.base.Quota;
-import io.sluicemq.server.SluiceMQ;
+import io.sluicemq.server.InternalBroker;
 import jakarta.jms.BytesMessage;
 import jakarta.jms.JMSException;
 import jakarta.jms.MessageConsumer;
@@ -220,7 +220,7 @@ class UserLimitsInteropTest {
         Path config = directory.resolve("limits.yaml");
         Files.writeString(config,
                 "virtual-host-limits: [{name: /, max-connections: 1, max-queues: 2, max-message-size: 1KB}]");
-        try (SluiceMQ limited = SluiceMQ.builder().config(config).port(0).start()) {
+        try (InternalBroker limited = InternalBroker.builder().config(config).port(0).start()) {
             var factory = broker.rabbit("guest", "guest");
             factory.setPort(limited.amqpPort());
             try (Connection first = factory.newConnection()) {

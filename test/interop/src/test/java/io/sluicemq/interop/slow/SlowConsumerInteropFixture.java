@@ -7,7 +7,7 @@ import io.sluicemq.broker.observe.metrics.BrokerCounters;
 import io.sluicemq.harness.EmbeddedBroker;
 import io.sluicemq.interop.lab.InteropFixture;
 import io.sluicemq.server.AddressOptions;
-import io.sluicemq.server.SluiceMQBuilder;
+import io.sluicemq.server.InternalBrokerBuilder;
 import java.time.Duration;
 import java.util.List;
 import java.util.function.UnaryOperator;
@@ -27,7 +27,7 @@ final class SlowConsumerInteropFixture {
         sentinels = new SentinelSlowConsumers(lab);
     }
 
-    static SlowConsumerInteropFixture start(UnaryOperator<SluiceMQBuilder> settings) {
+    static SlowConsumerInteropFixture start(UnaryOperator<InternalBrokerBuilder> settings) {
         return new SlowConsumerInteropFixture(EmbeddedBroker.startSmall(settings));
     }
 

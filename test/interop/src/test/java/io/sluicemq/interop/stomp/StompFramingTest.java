@@ -8,7 +8,7 @@ import io.sluicemq.harness.StompClient;
 import io.sluicemq.harness.StompClient.Frame;
 import io.sluicemq.interop.lab.InteropFixture;
 import io.sluicemq.server.AddressOptions;
-import io.sluicemq.server.SluiceMQ;
+import io.sluicemq.server.InternalBroker;
 import java.net.Socket;
 import java.util.ArrayList;
 import java.util.List;
@@ -188,7 +188,7 @@ class StompFramingTest extends StompTestBase {
 
     @Test
     void shouldDeferTheBlockedMessagesOfAClientThatHasClosed() throws Exception {
-        try (SluiceMQ broker = SluiceMQ.builder().port(0).addressSettings(
+        try (InternalBroker broker = InternalBroker.builder().port(0).addressSettings(
                 AddressOptions.match("full").maxSizeMessages(2).fullPolicy(AddressFullPolicy.BLOCK)).start()) {
             try (Socket socket = new Socket("127.0.0.1", broker.amqpPort())) {
                 socket.setSoTimeout((int) TIMEOUT.toMillis());

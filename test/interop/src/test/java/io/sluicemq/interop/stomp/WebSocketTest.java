@@ -5,7 +5,7 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.sluicemq.harness.ShardedBrokers;
-import io.sluicemq.server.SluiceMQ;
+import io.sluicemq.server.InternalBroker;
 import java.io.DataInputStream;
 import java.io.IOException;
 import java.net.Socket;
@@ -78,7 +78,7 @@ class WebSocketTest extends StompTestBase {
     void shouldAcceptAConfiguredOrigin(@TempDir Path directory) throws Exception {
         Path file =
                 Files.writeString(directory.resolve("sluicemq.yaml"), "websocket-origins: ['https://shop.example']");
-        try (SluiceMQ broker = SluiceMQ.builder().config(file).port(0).start();
+        try (InternalBroker broker = InternalBroker.builder().config(file).port(0).start();
                 Socket socket = new Socket("127.0.0.1", broker.amqpPort())) {
             write(socket, UPGRADE + "Origin: https://shop.example\r\n\r\n");
             assertThat(readHead(socket)).startsWith("HTTP/1.1 101");

@@ -10,7 +10,7 @@ import io.sluicemq.cli.admin.XaCommand;
 import io.sluicemq.harness.BrokerJvm;
 import io.sluicemq.interop.contract.XaClient;
 import io.sluicemq.interop.contract.XaWorker;
-import io.sluicemq.server.SluiceMQ;
+import io.sluicemq.server.InternalBroker;
 import java.io.InputStream;
 import java.io.PrintWriter;
 import java.io.StringWriter;
@@ -35,12 +35,12 @@ class XaOperationsTest {
     @TempDir
     Path directory;
 
-    private SluiceMQ start(String data) throws Exception {
+    private InternalBroker start(String data) throws Exception {
         Path config = Files.writeString(directory.resolve("sluicemq.yaml"), "storage: {segment-size: 4MiB}");
-        return SluiceMQ.builder().config(config).port(0).httpPort(0).data(directory.resolve(data)).start();
+        return InternalBroker.builder().config(config).port(0).httpPort(0).data(directory.resolve(data)).start();
     }
 
-    private static String xa(SluiceMQ broker, String arguments) {
+    private static String xa(InternalBroker broker, String arguments) {
         StringWriter output = new StringWriter();
         PrintWriter writer = new PrintWriter(output);
         String line = arguments + " --url " + broker.httpUri().orElseThrow();
@@ -50,7 +50,7 @@ class XaOperationsTest {
 
     @Test
     void shouldListAndCompleteBranchesFromTheCommandLine() throws Exception {
-        try (SluiceMQ broker = start("data");
+        try (InternalBroker broker = start("data");
                 XaWorker worker = XaClient.QPID_0_10.connect(broker.amqpPort())) {
             for (boolean commit : List.of(true, false)) {
                 Xid xid = XaQueues.prepare(broker.amqpPort());
@@ -78,7 +78,7 @@ class XaOperationsTest {
     void shouldKeepABranchThroughBackupAndRepair() throws Exception {
         Path backup = directory.resolve("backup");
         Xid xid;
-        try (SluiceMQ broker = start("data");
+        try (InternalBroker broker = start("data");
                 XaWorker worker = XaClient.QPID_0_10.connect(broker.amqpPort())) {
             xid = XaQueues.prepare(broker.amqpPort());
             for (String text : List.of("to be corrupted", "intact")) {
@@ -96,7 +96,7 @@ class XaOperationsTest {
             }
         }
         assertThat(run("journal", "repair", backup.toString())).contains("2 messages salvaged").doesNotContain("FOUND");
-        try (SluiceMQ broker = start("backup")) {
+        try (InternalBroker broker = start("backup")) {
             XaQueues.assertCommits(broker.amqpPort(), xid);
         }
     }
@@ -116,8 +116,8 @@ class XaOperationsTest {
                 storage: {segment-size: 4MiB}
                 limits: {message-memory: 2MiB}
                 """);
-        try (SluiceMQ broker =
-                SluiceMQ.builder().config(config).port(0).httpPort(0).data(directory.resolve("data")).start()) {
+        try (InternalBroker broker =
+                InternalBroker.builder().config(config).port(0).httpPort(0).data(directory.resolve("data")).start()) {
             XaQueues.prepare(broker.amqpPort()); // declares the queues
             Xid xid = null;
             for (int connections = 0; connections < 4; connections++) {

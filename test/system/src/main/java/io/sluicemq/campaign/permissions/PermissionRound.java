@@ -2,7 +2,7 @@ package io.sluicemq.campaign.permissions;
 
 import io.sluicemq.campaign.permissions.JmsPermissionClient.Library;
 import io.sluicemq.campaign.permissions.PermissionClient.Operation;
-import io.sluicemq.server.SluiceMQ;
+import io.sluicemq.server.InternalBroker;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -56,7 +56,7 @@ final class PermissionRound {
     private final List<String> generatedNames = new ArrayList<>();
     private final Set<String> temporaryNames = new HashSet<>();
     private final Set<PermissionClient> connected = new LinkedHashSet<>();
-    private SluiceMQ broker;
+    private InternalBroker broker;
     private ModelUser actor = victim;
     private String current = "setup";
 
@@ -159,7 +159,7 @@ final class PermissionRound {
 
     void run(int operations) throws Exception {
         Path config = Files.createTempFile("sluicemq-permissions-", ".yaml");
-        try (SluiceMQ started = SluiceMQ.builder().config(Files.writeString(config, configuration()))
+        try (InternalBroker started = InternalBroker.builder().config(Files.writeString(config, configuration()))
                 .virtualHosts("/", OTHER_HOST).anonymousLogin(true).ioThreads(2).port(0).httpPort(0).start()) {
             broker = started;
             try {

@@ -9,7 +9,7 @@ import com.rabbitmq.client.MessageProperties;
 import io.sluicemq.cli.admin.RouteCommand;
 import io.sluicemq.cli.admin.WhyBlockedCommand;
 import io.sluicemq.harness.JmsLibrary;
-import io.sluicemq.server.SluiceMQ;
+import io.sluicemq.server.InternalBroker;
 import jakarta.jms.Connection;
 import jakarta.jms.Message;
 import jakarta.jms.MessageProducer;
@@ -52,11 +52,11 @@ class BacklogIncidentsTest {
     private static final Map<String, String> CAUSES = new TreeMap<>(Map.of(
             "abandoned", "no_consumer", "limited", "rate_limit", "exports", "link", "poisoned", "redelivery_loop",
             "distant", "small_prefetch", "overloaded", "too_few_consumers", "tight", "stalled_consumer"));
-    private static SluiceMQ broker;
+    private static InternalBroker broker;
 
     @BeforeAll
     static void stage(@TempDir Path dir) throws Exception {
-        broker = SluiceMQ.builder().port(0).httpPort(0).data(dir.resolve("data"))
+        broker = InternalBroker.builder().port(0).httpPort(0).data(dir.resolve("data"))
                 .config(Files.writeString(dir.resolve("broker.yaml"), """
                         io-threads: 2
                         address-settings:

@@ -12,8 +12,8 @@ import io.sluicemq.api.users.PermissionPatterns;
 import io.sluicemq.broker.settings.AddressFullPolicy;
 import io.sluicemq.broker.settings.SlowConsumerPolicy;
 import io.sluicemq.server.AddressOptions;
+import io.sluicemq.server.InternalBroker;
 import io.sluicemq.server.SlowConsumerOptions;
-import io.sluicemq.server.SluiceMQ;
 import jakarta.jms.MessageProducer;
 import jakarta.jms.Queue;
 import jakarta.jms.Session;
@@ -63,7 +63,7 @@ class ConsoleTest {
             "['wcag2a', 'wcag2aa', 'wcag21a', 'wcag21aa', 'wcag22aa', 'best-practice']";
     private static final String CONTRAST = "['color-contrast']";
 
-    private static SluiceMQ broker;
+    private static InternalBroker broker;
     private static ConsoleDriver browser;
     private static Connection blocked;
     private static Connection busy;
@@ -74,7 +74,7 @@ class ConsoleTest {
     @BeforeAll
     static void start(@TempDir Path data) throws Exception {
         browser = new ConsoleDriver();
-        broker = SluiceMQ.builder()
+        broker = InternalBroker.builder()
                 .port(0)
                 .httpPort(0)
                 .data(data)
@@ -161,7 +161,7 @@ class ConsoleTest {
 
     @AfterAll
     static void stop() throws Exception {
-        try (ConsoleDriver _ = browser; SluiceMQ _ = broker) {
+        try (ConsoleDriver _ = browser; InternalBroker _ = broker) {
             if (broker != null) {
                 clock.shutdown();
                 clock.awaitTermination(10, TimeUnit.SECONDS);

@@ -8,7 +8,7 @@ import com.rabbitmq.client.Connection;
 import com.rabbitmq.client.ConnectionFactory;
 import io.sluicemq.broker.settings.AddressFullPolicy;
 import io.sluicemq.server.AddressOptions;
-import io.sluicemq.server.SluiceMQ;
+import io.sluicemq.server.InternalBroker;
 import java.io.IOException;
 import java.net.URI;
 import java.net.http.HttpClient;
@@ -32,12 +32,12 @@ class FlowMapTest {
     private static final JsonMapper JSON = new JsonMapper();
     private static final HttpClient HTTP = HttpClient.newHttpClient();
 
-    private static SluiceMQ broker;
+    private static InternalBroker broker;
     private static Connection connection;
 
     @BeforeAll
     static void start() throws Exception {
-        broker = SluiceMQ.builder()
+        broker = InternalBroker.builder()
                 .port(0)
                 .httpPort(0)
                 .ioThreads(2)

@@ -3,7 +3,7 @@ package io.sluicemq.test.console;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
-import io.sluicemq.server.SluiceMQ;
+import io.sluicemq.server.InternalBroker;
 import io.sluicemq.testkit.FreePorts;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -30,13 +30,13 @@ class ShardsPageTest {
         browser.close();
     }
 
-    private SluiceMQ start(String name, int port, String members) throws IOException {
+    private InternalBroker start(String name, int port, String members) throws IOException {
         Path file = Files.writeString(directory.resolve(name + ".yaml"), """
                 http: {enabled: true, port: 0}
                 storage: {segment-size: 1MiB}
                 shards: {name: %s, secret: the secret of the shards, members: [%s]}
                 """.formatted(name, members));
-        return SluiceMQ.builder().config(file).port(port).ioThreads(1).data(directory.resolve(name)).start();
+        return InternalBroker.builder().config(file).port(port).ioThreads(1).data(directory.resolve(name)).start();
     }
 
     private static void until(Callable<Boolean> condition) {
@@ -58,7 +58,7 @@ class ShardsPageTest {
         int[] ports = {FreePorts.next(), FreePorts.next()};
         String members = "{name: a, urls: ['amqp://127.0.0.1:%d']}, {name: b, urls: ['amqp://127.0.0.1:%d']}"
                 .formatted(ports[0], ports[1]);
-        try (SluiceMQ b = start("b", ports[1], members); SluiceMQ a = start("a", ports[0], members)) {
+        try (InternalBroker b = start("b", ports[1], members); InternalBroker a = start("a", ports[0], members)) {
             until(() -> a.shardAdmin().orElseThrow().view().refusal("/") == null);
             until(() -> a.shardAdmin().orElseThrow().moves().previewMove("/", "b", false).get().refusal() == null);
             browser.open(a.httpUri().orElseThrow() + "#/shards");

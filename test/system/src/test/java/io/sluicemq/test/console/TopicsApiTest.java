@@ -4,7 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
 import io.sluicemq.harness.JmsLibrary;
-import io.sluicemq.server.SluiceMQ;
+import io.sluicemq.server.InternalBroker;
 import jakarta.jms.Connection;
 import jakarta.jms.MessageProducer;
 import jakarta.jms.Session;
@@ -41,11 +41,11 @@ class TopicsApiTest {
 
     private static final HttpClient HTTP = HttpClient.newHttpClient();
 
-    private static SluiceMQ broker;
+    private static InternalBroker broker;
 
     @BeforeAll
     static void start(@TempDir Path dir) throws IOException {
-        broker = SluiceMQ.builder().port(0).httpPort(0).config(Files.writeString(dir.resolve("broker.yaml"), """
+        broker = InternalBroker.builder().port(0).httpPort(0).config(Files.writeString(dir.resolve("broker.yaml"), """
                 io-threads: 2
                 virtual-hosts: ["/", other]
                 address-settings:

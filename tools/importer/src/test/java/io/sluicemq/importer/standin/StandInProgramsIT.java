@@ -11,7 +11,7 @@ import io.sluicemq.api.users.UserView;
 import io.sluicemq.importer.ImageEnvironment;
 import io.sluicemq.importer.RabbitMqImageTranslator;
 import io.sluicemq.security.HashedPassword;
-import io.sluicemq.server.SluiceMQ;
+import io.sluicemq.server.InternalBroker;
 import io.sluicemq.server.StandaloneServer;
 import io.sluicemq.server.StartupHook;
 import java.io.BufferedReader;
@@ -57,7 +57,7 @@ class StandInProgramsIT {
 
     private final Map<String, String> variables = new HashMap<>();
     private ImageEnvironment environment;
-    private SluiceMQ broker;
+    private InternalBroker broker;
     private String log;
 
     @BeforeEach

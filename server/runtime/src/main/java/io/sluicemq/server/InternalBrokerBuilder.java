@@ -29,7 +29,7 @@ import org.jspecify.annotations.Nullable;
  * Configures and starts a broker. Builder values override the {@link #config file}; defaults are listed in
  * {@code docs/reference/configuration.md}. Validation happens in {@link #start}. Reusable, but not thread-safe.
  */
-public final class SluiceMQBuilder {
+public final class InternalBrokerBuilder {
 
     private static final SectionLocator ROOT = (settings, problems) -> settings;
 
@@ -38,59 +38,59 @@ public final class SluiceMQBuilder {
     private final List<ReloadableConfig.ConfigOverride> overrides = new ArrayList<>();
     private @Nullable Path file;
 
-    SluiceMQBuilder() {
+    InternalBrokerBuilder() {
         this(ConfigLocation.of("the builder"), "");
     }
 
     /** Errors report {@code place} as their source and put {@code prefix} before option names. */
-    SluiceMQBuilder(ConfigLocation location, String prefix) {
+    InternalBrokerBuilder(ConfigLocation location, String prefix) {
         this.location = location;
         this.prefix = prefix;
     }
 
     /** Sets the YAML configuration file. */
-    public SluiceMQBuilder config(Path file) {
+    public InternalBrokerBuilder config(Path file) {
         this.file = file;
         return this;
     }
 
-    /** Sets the TCP port; 0 picks a free port, available from {@link SluiceMQ#amqpPort}. */
-    public SluiceMQBuilder port(int port) {
+    /** Sets the TCP port; 0 picks a free port, available from {@link InternalBroker#amqpPort}. */
+    public InternalBrokerBuilder port(int port) {
         return set("port", this::listener, ListenerConfigKeys.LISTENER_PORT, port);
     }
 
     /** Sets the host name or address to listen on; {@code 0.0.0.0} for all interfaces. */
-    public SluiceMQBuilder host(String host) {
+    public InternalBrokerBuilder host(String host) {
         return set("host", this::listener, ListenerConfigKeys.LISTENER_HOST, host);
     }
 
-    /** Enables HTTP on this loopback port; 0 picks a free port, available from {@link SluiceMQ#httpUri}. */
-    public SluiceMQBuilder httpPort(int port) {
+    /** Enables HTTP on this loopback port; 0 picks a free port, available from {@link InternalBroker#httpUri}. */
+    public InternalBrokerBuilder httpPort(int port) {
         return http(HttpConfigKeys.HTTP_ENABLED, true).http(HttpConfigKeys.HTTP_PORT, port);
     }
 
     /** Sets an {@code http} option, such as {@link HttpConfigKeys#HTTP_MAX_CONNECTIONS}. */
-    public <T> SluiceMQBuilder http(Option<T> option, T value) {
+    public <T> InternalBrokerBuilder http(Option<T> option, T value) {
         return setIn(HttpConfigKeys.HTTP, option, value);
     }
 
     /** Sets the data directory, which is created if missing and locked by the broker. */
-    public SluiceMQBuilder data(Path dir) {
+    public InternalBrokerBuilder data(Path dir) {
         return set("data", ROOT, ServerConfigKeys.DATA, dir);
     }
 
     /** Sets the virtual hosts, replacing the default {@code /}. */
-    public SluiceMQBuilder virtualHosts(String... names) {
+    public InternalBrokerBuilder virtualHosts(String... names) {
         return set("virtualHosts", ROOT, ServerConfigKeys.VIRTUAL_HOSTS, List.of(names));
     }
 
     /** Adds a user with access to all virtual hosts. Adding a user disables {@code guest}. */
-    public SluiceMQBuilder user(String name, String password) {
+    public InternalBrokerBuilder user(String name, String password) {
         return override((settings, problems) -> addUser(settings, problems, name, password));
     }
 
     /** Adds a user with access to the given virtual hosts only. */
-    public SluiceMQBuilder user(String name, String password, Set<String> virtualHosts) {
+    public InternalBrokerBuilder user(String name, String password, Set<String> virtualHosts) {
         List<String> allowed = List.copyOf(virtualHosts);
         return override((settings, problems) -> {
             ConfigValues user = addUser(settings, problems, name, password);
@@ -99,7 +99,7 @@ public final class SluiceMQBuilder {
     }
 
     /** Sets the admin role of a previously added user. Users have no role by default. */
-    public SluiceMQBuilder role(String name, AdminRole role) {
+    public InternalBrokerBuilder role(String name, AdminRole role) {
         return override((settings, problems) -> settings.list(UserConfigKeys.USERS).stream()
                 .filter(user -> user.find(UserConfigKeys.USER_NAME).equals(Optional.ofNullable(name)))
                 .findFirst()
@@ -111,37 +111,37 @@ public final class SluiceMQBuilder {
     }
 
     /** Sets whether loopback clients may log in with SASL ANONYMOUS. */
-    public SluiceMQBuilder anonymousLogin(boolean allowed) {
+    public InternalBrokerBuilder anonymousLogin(boolean allowed) {
         return set("anonymousLogin", ROOT, ServerConfigKeys.ANONYMOUS_LOGIN, allowed);
     }
 
     /** Sets whether a missing queue is created when a client uses it. */
-    public SluiceMQBuilder autoCreateQueues(boolean enabled) {
+    public InternalBrokerBuilder autoCreateQueues(boolean enabled) {
         return set("autoCreateQueues", ROOT, ServerConfigKeys.AUTO_CREATE_QUEUES, enabled);
     }
 
     /** Sets the number of event loop threads. */
-    public SluiceMQBuilder ioThreads(int count) {
+    public InternalBrokerBuilder ioThreads(int count) {
         return set("io-threads", ROOT, ServerConfigKeys.IO_THREADS, count);
     }
 
     /** Sets how long an event loop may delay socket reads to batch small writes; zero disables this. */
-    public SluiceMQBuilder maxReadDelay(Duration limit) {
+    public InternalBrokerBuilder maxReadDelay(Duration limit) {
         return set("maxReadDelay", ROOT, ServerConfigKeys.MAX_READ_DELAY, limit);
     }
 
     /** Sets a {@code limits} option, such as {@link LimitConfigKeys#MAX_MESSAGE_SIZE}. */
-    public <T> SluiceMQBuilder limit(Option<T> limit, T value) {
+    public <T> InternalBrokerBuilder limit(Option<T> limit, T value) {
         return setIn(LimitConfigKeys.LIMITS, limit, value);
     }
 
     /** Sets an {@code amqp10} option, such as {@link Amqp10ConfigKeys#PRODUCER_WINDOW_MESSAGES}. */
-    public <T> SluiceMQBuilder amqp10(Option<T> option, T value) {
+    public <T> InternalBrokerBuilder amqp10(Option<T> option, T value) {
         return setIn(Amqp10ConfigKeys.AMQP10, option, value);
     }
 
-    /** Adds to the file's address settings; patterns must be unique. See also {@link SluiceMQ#addressSettings}. */
-    public SluiceMQBuilder addressSettings(AddressOptions... rules) {
+    /** Adds to the file's address settings; patterns must be unique. See also {@link InternalBroker#addressSettings}. */
+    public InternalBrokerBuilder addressSettings(AddressOptions... rules) {
         for (AddressOptions rule : List.of(rules)) {
             overrides.add((settings, problems) -> rule.addTo(settings, location, problems));
         }
@@ -153,7 +153,7 @@ public final class SluiceMQBuilder {
      *
      * @param key dot-separated words; {@code *} matches one word, {@code #} zero or more
      */
-    public SluiceMQBuilder topic(String key, SlowConsumerOptions consumer) {
+    public InternalBrokerBuilder topic(String key, SlowConsumerOptions consumer) {
         return override((settings, problems) -> {
             if (settings.list(AddressConfigKeys.TOPICS).stream()
                     .anyMatch(other -> other.find(AddressConfigKeys.TOPIC_KEY).equals(Optional.ofNullable(key)))) {
@@ -167,7 +167,7 @@ public final class SluiceMQBuilder {
     }
 
     /** Limits the total messages in a virtual host; producers are blocked at the limit. Null means unlimited. */
-    public SluiceMQBuilder virtualHostLimit(
+    public InternalBrokerBuilder virtualHostLimit(
             String virtualHost, @Nullable Long maxSizeBytes, @Nullable Long maxMessages) {
         return override((settings, problems) -> {
             if (settings.list(VhostConfigKeys.VIRTUAL_HOST_LIMITS).stream().anyMatch(
@@ -187,7 +187,7 @@ public final class SluiceMQBuilder {
     }
 
     /** Sets a {@code storage} option, such as {@link StorageConfigKeys#SYNC}. */
-    public <T> SluiceMQBuilder storage(Option<T> option, T value) {
+    public <T> InternalBrokerBuilder storage(Option<T> option, T value) {
         return setIn(StorageConfigKeys.STORAGE, option, value);
     }
 
@@ -196,15 +196,15 @@ public final class SluiceMQBuilder {
      *
      * @throws StartupException if an option is invalid, a port cannot be bound or the data directory is unusable
      */
-    public SluiceMQ start() {
+    public InternalBroker start() {
         try {
-            return SluiceMQ.start(source().read(), null);
+            return InternalBroker.start(source().read(), null);
         } catch (ConfigException e) {
             throw StartupException.of(e);
         }
     }
 
-    SluiceMQBuilder override(ReloadableConfig.ConfigOverride override) {
+    InternalBrokerBuilder override(ReloadableConfig.ConfigOverride override) {
         overrides.add(override);
         return this;
     }
@@ -213,14 +213,14 @@ public final class SluiceMQBuilder {
         return new ReloadableConfig(file, location, overrides, ProductVersion.get());
     }
 
-    private <T> SluiceMQBuilder setIn(ConfigSection section, Option<T> option, T value) {
+    private <T> InternalBrokerBuilder setIn(ConfigSection section, Option<T> option, T value) {
         if (!section.entries().contains(option)) {
             throw new IllegalArgumentException(option.key() + " is not an option of section " + section.key());
         }
         return set(option.key(), (settings, _) -> settings.getOrCreate(section, location), option, value);
     }
 
-    private <T> SluiceMQBuilder set(String label, SectionLocator target, Option<T> option, T value) {
+    private <T> InternalBrokerBuilder set(String label, SectionLocator target, Option<T> option, T value) {
         return override((settings, problems) -> {
             ConfigValues section = target.find(settings, problems);
             if (section != null) {

@@ -29,30 +29,30 @@ import org.jspecify.annotations.Nullable;
  * A broker running in this JVM. A JVM can run several, each with its own ports and optional data directory.
  *
  * <pre>{@code
- * try (SluiceMQ broker = SluiceMQ.builder().port(0).start()) {
+ * try (InternalBroker broker = InternalBroker.builder().port(0).start()) {
  *     connectionFactory.setUri(broker.amqpUri());
  * }
  * }</pre>
  *
  * <p>Methods are synchronous and may be called from any thread except the broker's event loops.
  */
-public final class SluiceMQ implements AutoCloseable {
+public final class InternalBroker implements AutoCloseable {
 
     private static final String LOOPBACK = "127.0.0.1";
 
     private final BrokerRuntime runtime;
 
-    private SluiceMQ(BrokerRuntime runtime) {
+    private InternalBroker(BrokerRuntime runtime) {
         this.runtime = runtime;
     }
 
     /** Returns a builder with the defaults of {@code docs/reference/configuration.md} and a temporary journal. */
-    public static SluiceMQBuilder builder() {
-        return new SluiceMQBuilder();
+    public static InternalBrokerBuilder builder() {
+        return new InternalBrokerBuilder();
     }
 
-    static SluiceMQ start(ReloadableConfig.LoadedConfig loaded, @Nullable StartupHook hook) {
-        return new SluiceMQ(BrokerRuntime.start(loaded, hook));
+    static InternalBroker start(ReloadableConfig.LoadedConfig loaded, @Nullable StartupHook hook) {
+        return new InternalBroker(BrokerRuntime.start(loaded, hook));
     }
 
     DocumentStore documents() {
@@ -69,7 +69,7 @@ public final class SluiceMQ implements AutoCloseable {
 
     /** The HTTP endpoint, such as {@code http://127.0.0.1:15672}; empty if HTTP is disabled. */
     public Optional<String> httpUri() {
-        return runtime.management().httpView().map(SluiceMQ::uri);
+        return runtime.management().httpView().map(InternalBroker::uri);
     }
 
     /** Completes with the cause if the broker stops itself after a journal failure; otherwise never completes. */
@@ -118,7 +118,7 @@ public final class SluiceMQ implements AutoCloseable {
 
     /** The URIs of all listeners, then of HTTP, with the configured host and the bound port. */
     List<String> uris() {
-        return runtime.listenerViews().stream().map(SluiceMQ::uri).toList();
+        return runtime.listenerViews().stream().map(InternalBroker::uri).toList();
     }
 
     private static String uri(ListenerView view) {
