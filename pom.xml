@@ -555,10 +555,11 @@
             <forkCount>${unit.forks}</forkCount>
             <argLine>-XX:TieredStopAtLevel=1 ${test.jvm.flags} @{coverage.agent}</argLine>
             <trimStackTrace>false</trimStackTrace>
-            <forkedProcessTimeoutInSeconds>1800</forkedProcessTimeoutInSeconds>
+            <forkedProcessTimeoutInSeconds>5400</forkedProcessTimeoutInSeconds>
             <systemPropertyVariables>
               <logback.configurationFile>${maven.multiModuleProjectDirectory}/.mvn/logback-test.xml</logback.configurationFile>
               <test.effort>${test.effort}</test.effort>
+              <test.slots.directory>${maven.multiModuleProjectDirectory}/target/test-slots</test.slots.directory>
             </systemPropertyVariables>
             <properties>
               <configurationParameters>${junit.parameters}</configurationParameters>
@@ -579,10 +580,11 @@
             <classesDirectory>${project.build.outputDirectory}</classesDirectory>
             <argLine>${test.jit} ${test.jvm.flags} @{coverage.agent}</argLine>
             <trimStackTrace>false</trimStackTrace>
-            <forkedProcessTimeoutInSeconds>1800</forkedProcessTimeoutInSeconds>
+            <forkedProcessTimeoutInSeconds>5400</forkedProcessTimeoutInSeconds>
             <systemPropertyVariables>
               <logback.configurationFile>${maven.multiModuleProjectDirectory}/.mvn/logback-test.xml</logback.configurationFile>
               <test.effort>${test.effort}</test.effort>
+              <test.slots.directory>${maven.multiModuleProjectDirectory}/target/test-slots</test.slots.directory>
               <test.tier>${test.tier}</test.tier>
             </systemPropertyVariables>
             <properties>

@@ -9,6 +9,7 @@ import io.sluicemq.api.users.UserView;
 import io.sluicemq.server.InternalBroker;
 import io.sluicemq.testkit.FreePorts;
 import io.sluicemq.testkit.LogCapture;
+import io.sluicemq.testkit.RunsElections;
 import java.io.IOException;
 import java.net.URI;
 import java.net.http.HttpClient;
@@ -30,6 +31,7 @@ import org.junit.jupiter.api.io.TempDir;
 
 /** Operates three nodes in this JVM from the command line, from their creation to a forced recovery. */
 @Tag("full")
+@RunsElections
 class ClusterCommandsIT {
     private static final List<String> NAMES = List.of("a", "b", "c");
     private static final String GUEST = "users:\n- {name: guest, password: guest, role: administrator}\n";

@@ -13,6 +13,7 @@ import io.sluicemq.cluster.storage.MemberIdentity;
 import io.sluicemq.store.disk.RecordVersion;
 import io.sluicemq.store.replica.Epoch;
 import io.sluicemq.testkit.FreePorts;
+import io.sluicemq.testkit.RunsElections;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.Files;
@@ -31,6 +32,7 @@ import java.util.stream.Stream;
 import org.awaitility.Awaitility;
 
 /** Cluster nodes without brokers, in this JVM, on loopback ports. */
+@RunsElections
 public final class LocalNodes implements AutoCloseable {
     /** Long enough that a busy machine does not depose the leader that a test relies on. */
     Duration electionTimeout = Duration.ofSeconds(3);

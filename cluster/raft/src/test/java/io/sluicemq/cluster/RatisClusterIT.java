@@ -15,6 +15,7 @@ import io.sluicemq.store.JournalFiles;
 import io.sluicemq.store.disk.DiskFile;
 import io.sluicemq.store.replica.EpochEndedException;
 import io.sluicemq.testkit.FreePorts;
+import io.sluicemq.testkit.RunsElections;
 import io.sluicemq.testkit.TestCertificates;
 import java.io.IOException;
 import java.net.ConnectException;
@@ -58,6 +59,7 @@ import org.junit.jupiter.api.io.TempDir;
 
 /** Failover, membership and damaged members, including the ways in which Ratis alone loses acknowledged entries. */
 @Tag("full")
+@RunsElections
 class RatisClusterIT {
     private static final String FILE = JournalFiles.temporaryName(1);
 

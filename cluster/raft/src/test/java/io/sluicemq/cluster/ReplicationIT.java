@@ -8,6 +8,7 @@ import io.sluicemq.cluster.raft.StalledLog;
 import io.sluicemq.cluster.storage.MemberIdentity;
 import io.sluicemq.store.JournalFiles;
 import io.sluicemq.store.disk.DiskFile;
+import io.sluicemq.testkit.RunsElections;
 import io.sluicemq.testkit.TcpProxy;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -33,6 +34,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 
 /** Members that are slow, behind, low on disk space, or behind a connection that has died. */
 @Tag("full")
+@RunsElections
 class ReplicationIT {
     private static final long MIB = 1 << 20;
     private static final String VOTE_RECEIVED = "RaftServerImpl.requestVote";

@@ -25,6 +25,7 @@ import io.sluicemq.server.StartupException;
 import io.sluicemq.standby.StandbyPromotion.Consent;
 import io.sluicemq.testkit.FreePorts;
 import io.sluicemq.testkit.MetricsPortAssertions;
+import io.sluicemq.testkit.RunsElections;
 import io.sluicemq.testkit.TcpProxy;
 import io.sluicemq.testkit.TestCertificates;
 import java.io.IOException;
@@ -48,6 +49,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
 @Tag("full")
+@RunsElections
 class StandbyIT {
     private static final Duration TIMEOUT = Duration.ofSeconds(60);
     private static final String SOURCE = "standby source";

@@ -13,6 +13,7 @@ import io.sluicemq.api.admin.ClusterUnavailableException;
 import io.sluicemq.server.InternalBroker;
 import io.sluicemq.testkit.ChildJvm;
 import io.sluicemq.testkit.FreePorts;
+import io.sluicemq.testkit.RunsElections;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.Socket;
@@ -30,6 +31,7 @@ import java.util.concurrent.TimeoutException;
 import java.util.stream.Collectors;
 
 /** Configures and starts cluster nodes on loopback, and closes them and their clients. */
+@RunsElections
 public final class EmbeddedCluster implements BrokerUnderTest {
 
     public static final Duration TIMEOUT = Duration.ofSeconds(60);

@@ -22,6 +22,7 @@ import io.sluicemq.security.HashedPassword;
 import io.sluicemq.security.SaslAuthenticator;
 import io.sluicemq.server.InternalBroker;
 import io.sluicemq.server.ReloadResult;
+import io.sluicemq.testkit.RunsElections;
 import io.sluicemq.testkit.TestCertificates;
 import jakarta.jms.JMSContext;
 import java.io.IOException;
@@ -57,6 +58,7 @@ import tools.jackson.databind.json.JsonMapper;
 
 /** Clients of followers, in a cluster with mutual TLS. */
 @Tag("full")
+@RunsElections
 class ClusterForwardingTest {
 
     private static EmbeddedCluster cluster;

@@ -11,6 +11,7 @@ import io.sluicemq.api.link.LinkStatus;
 import io.sluicemq.cli.admin.ShardCommand;
 import io.sluicemq.harness.ShardedBrokers;
 import io.sluicemq.interop.shard.ShardOperator.Result;
+import io.sluicemq.testkit.RunsElections;
 import io.sluicemq.testkit.TcpProxy;
 import jakarta.jms.Connection;
 import jakarta.jms.MessageConsumer;
@@ -48,6 +49,7 @@ import tools.jackson.databind.JsonNode;
 
 /** Moves and drains with real clients. The virtual host / starts on shard a, which also holds the catalog. */
 @Tag("full")
+@RunsElections
 class ShardMoveTest {
 
     private static final int TIMEOUT_MILLIS = 60_000;
