@@ -48,7 +48,6 @@ import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
-@Tag("full")
 @RunsElections
 class StandbyIT {
     private static final Duration TIMEOUT = Duration.ofSeconds(60);
@@ -111,6 +110,7 @@ class StandbyIT {
     }
 
     @Test
+    @Tag("full")
     void shouldFollowAClusterOverTlsAndSwitchFromIt() throws Exception {
         TestCertificates certificates = TestCertificates.in(directory);
         String tls = "tls: {certificate: '%s', key: '%s', ca: '%s'}"
@@ -163,6 +163,7 @@ class StandbyIT {
     }
 
     @Test
+    @Tag("full")
     void shouldResumeAfterAKillAndRefuseAWrongSource() throws Exception {
         configurePair("");
         Path segment = data("b").resolve("standby/log/0000000000000000.log");
@@ -202,6 +203,7 @@ class StandbyIT {
     }
 
     @Test
+    @Tag("full")
     void shouldNotTrustAFenceThatMayHaveBeenLiftedAndShouldCopyUsers() throws Exception {
         configurePair("");
         try (InternalBroker a = serve("a"); StandbyProcess b = standby("b")) {
@@ -243,6 +245,7 @@ class StandbyIT {
     }
 
     @Test
+    @Tag("full")
     void shouldWaitForASlowCopyAndKeepAnAutoDeleteQueueInAPlannedSwitch() throws Exception {
         try (TcpProxy path = TcpProxy.to(configurePair(""))) {
             Path config = directory.resolve("b.yaml");
@@ -273,6 +276,7 @@ class StandbyIT {
     }
 
     @Test
+    @Tag("full")
     void shouldRequireConsentAfterARestartHasInterruptedTheFence() throws Exception {
         configurePair("");
         try (InternalBroker a = serve("a")) {
@@ -309,6 +313,7 @@ class StandbyIT {
     }
 
     @Test
+    @Tag("full")
     void shouldServeOnlyItsMetricOnThePortForMetrics() throws Exception {
         configurePair("");
         int port = FreePorts.next();
@@ -322,6 +327,7 @@ class StandbyIT {
     }
 
     @Test
+    @Tag("full")
     void shouldSwitchAShard() throws Exception {
         configurePair("shards: {name: s, secret: the secret of the shards,"
                 + " members: [{name: s, urls: ['amqp://127.0.0.1:1']}]}");
@@ -338,6 +344,7 @@ class StandbyIT {
     }
 
     @Test
+    @Tag("full")
     void shouldServeAHostileCallerNothingButTheCopy() throws Exception {
         int port = configurePair("");
         try (InternalBroker a = serve("a"); NodeNetwork caller = new NodeNetwork("hostile", TIMEOUT)) {

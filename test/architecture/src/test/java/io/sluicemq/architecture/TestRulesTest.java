@@ -10,6 +10,7 @@ import java.util.Map;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.TreeSet;
+import java.util.regex.MatchResult;
 import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
@@ -26,6 +27,7 @@ class TestRulesTest {
 
     private static final Pattern REQUIREMENT = Pattern.compile("@Tag\\(\"((?:goal|example)-[\\w-]+)\"\\)");
     private static final Pattern EXCLUDED = Pattern.compile("Tag\\(\"(full|extended)\"\\)|@Disabled\\b");
+    private static final Pattern TEST_METHOD = Pattern.compile("@(Test|ParameterizedTest|Property)\\b");
     private static final Pattern TYPE = Pattern.compile("(?m)^(public |final |abstract )*class ");
 
     /** A child process, a browser, and the import of all classes each cost seconds. */
@@ -53,6 +55,15 @@ class TestRulesTest {
         assertThat(examples).hasSizeGreaterThanOrEqualTo(5);
         assertThat(TESTS.values().stream().flatMap(TestRulesTest::requirementsInTheDefaultTier).distinct())
                 .containsExactlyInAnyOrderElementsOf(Stream.concat(GOALS.stream(), examples.stream()).toList());
+    }
+
+    @Test
+    void shouldRunTestsOfEveryModuleInTheDefaultTier() {
+        assertThat(SourceTree.modules().modules()).extracting(ModuleDefinition::directory).filteredOn(module -> {
+            List<Path> tests = SourceTree.sources(module, "src/test/java");
+            return !tests.isEmpty() && tests.stream().map(TESTS::get).flatMap(TestRulesTest::defaultTierOf)
+                    .noneMatch(TEST_METHOD.asPredicate());
+        }).as("modules whose tests are all in later tiers").isEmpty();
     }
 
     @Test
@@ -119,18 +130,19 @@ class TestRulesTest {
         return FIXTURE_CALLS.stream().anyMatch(source::contains) || CLIENT_FACTORY.matcher(source).find();
     }
 
-    /** The annotations of a method are in the same paragraph. */
     private static Stream<String> requirementsInTheDefaultTier(String source) {
-        if (!source.contains("@Tag(\"goal-") && !source.contains("@Tag(\"example-")) {
-            return Stream.empty();
-        }
-        int body = TYPE.matcher(source).results().findFirst().orElseThrow().start();
+        return defaultTierOf(source)
+                .flatMap(paragraph -> REQUIREMENT.matcher(paragraph).results().map(tag -> tag.group(1)));
+    }
+
+    /** Returns the paragraphs that no tag excludes. The annotations of a method are in the same paragraph. */
+    private static Stream<String> defaultTierOf(String source) {
+        int body = TYPE.matcher(source).results().mapToInt(MatchResult::start).findFirst().orElse(0);
         if (EXCLUDED.matcher(source.substring(0, body)).find()) {
             return Stream.empty();
         }
         return Stream.of(source.substring(body).split("\n\n"))
-                .filter(paragraph -> !EXCLUDED.matcher(paragraph).find())
-                .flatMap(paragraph -> REQUIREMENT.matcher(paragraph).results().map(tag -> tag.group(1)));
+                .filter(paragraph -> !EXCLUDED.matcher(paragraph).find());
     }
 
     private static Map<Path, String> read(List<String> modules, String directory) {

@@ -28,12 +28,10 @@ import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
 import org.junit.jupiter.api.AfterEach;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
 
-@Tag("full")
 class CoreConnectionIT {
     private static final String LARGE = "x".repeat(300 << 10);
     private static final int STRING_TYPE = 10;

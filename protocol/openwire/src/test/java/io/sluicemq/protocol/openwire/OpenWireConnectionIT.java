@@ -34,12 +34,10 @@ import java.util.List;
 import java.util.Map;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterEach;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
-@Tag("full")
 class OpenWireConnectionIT {
     private static final String LARGE = "x".repeat(300 << 10);
     private static final OpenWireReply ROLLED_BACK = error("TransactionRolledBackException");
