@@ -743,6 +743,26 @@
       </properties>
     </profile>
     <profile>
+      <!-- This step parses the sources with the compiler of Maven's own JDK. -->
+      <id>unused-imports</id>
+      <activation>
+        <jdk>25</jdk>
+      </activation>
+      <build>
+        <plugins>
+          <plugin>
+            <groupId>com.diffplug.spotless</groupId>
+            <artifactId>spotless-maven-plugin</artifactId>
+            <configuration>
+              <java>
+                <removeUnusedImports/>
+              </java>
+            </configuration>
+          </plugin>
+        </plugins>
+      </build>
+    </profile>
+    <profile>
       <!-- When Maven runs on another JDK, it selects a JDK 25, and every compilation starts a new JVM. -->
       <id>forked-compiler</id>
       <activation>
