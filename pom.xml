@@ -91,6 +91,15 @@
     <!-- The integration tests of this tier are cheap, so they share the JVM of their module's unit tests. -->
     <surefire.integration.tests>**/*IT.java</surefire.integration.tests>
     <failsafe.integration.tests>none</failsafe.integration.tests>
+    <!-- The tests of each module belong to one stage of .ci/run, which is "modules" unless it overrides skipTests.
+         For example, -Dskip.stages -Dskip.system=false runs only the stage "system". -->
+    <skipTests>${skip.modules}</skipTests>
+    <skip.stages>false</skip.stages>
+    <skip.analysis>${skip.stages}</skip.analysis>
+    <skip.modules>${skip.stages}</skip.modules>
+    <skip.system>${skip.stages}</skip.system>
+    <skip.interop>${skip.stages}</skip.interop>
+    <skip.coverage>${skip.stages}</skip.coverage>
     <!-- Multiplies the tries of property tests and the seeds of simulations. -->
     <test.effort>1</test.effort>
     <!-- Allows -Dtest and -Dit.test together with -am. -->

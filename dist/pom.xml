@@ -12,6 +12,7 @@
   <artifactId>sluicemq-dist</artifactId>
   <description>The archives and the Debian package.</description>
   <properties>
+    <skipTests>${skip.interop}</skipTests>
     <maven.install.skip>true</maven.install.skip>
     <maven.deploy.skip>true</maven.deploy.skip>
     <integration.forks>2</integration.forks>

@@ -28,14 +28,16 @@ jobs:
           distribution: temurin
           java-version: "25"
       - name: Build, test and check the coverage
-        run: .ci/run ${{ github.event_name == 'schedule' && '-Psbom' || '' }}
+        run: .ci/run
+        env:
+          MAVEN_ARGS: ${{ github.event_name == 'schedule' && '-Psbom' || '' }}
       - uses: actions/upload-artifact@v4
         if: always()
         with:
           name: reports
           path: |
             **/target/*-reports
-            target/seeds
+            target/ci
             test/report/target/site
             dist/target/bom.json
 

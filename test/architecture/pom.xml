@@ -11,6 +11,7 @@
   <artifactId>sluicemq-test-architecture</artifactId>
   <description>Checks the code against the table in docs/architecture.md.</description>
   <properties>
+    <skipTests>${skip.analysis}</skipTests>
     <!-- All of Error Prone's error-level checks, and the warning-level checks that find defects or dead code. -->
     <error-prone.options>-XepDisableAllWarnings -Xep:NullAway:ERROR -XepOpt:NullAway:OnlyNullMarked=true -XepOpt:NullAway:JSpecifyMode=true -XepOpt:NullAway:ExcludedFieldAnnotations=picocli.CommandLine.Spec,picocli.CommandLine.Mixin,picocli.CommandLine.Option,picocli.CommandLine.Parameters -Xep:DefaultCharset:ERROR -Xep:FallThrough:ERROR -Xep:IntLongMath:ERROR -Xep:MissingOverride:ERROR -Xep:RemoveUnusedImports:ERROR -Xep:StreamResourceLeak:ERROR -Xep:StringCaseLocaleUsage:ERROR -Xep:UnusedMethod:ERROR -Xep:UnusedNestedClass:ERROR -Xep:WaitNotInLoop:ERROR</error-prone.options>
     <!-- These tests read classes instead of running them, and ArchUnit keeps all of them in memory. -->

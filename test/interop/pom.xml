@@ -11,6 +11,7 @@
   <artifactId>sluicemq-test-interop</artifactId>
   <description>Interoperability tests with real clients.</description>
   <properties>
+    <skipTests>${skip.interop}</skipTests>
     <!-- Password hashing and TLS need the optimizing compiler. -->
     <test.jit>${test.jit.optimizing}</test.jit>
     <integration.forks>${test.tier.forks}</integration.forks>

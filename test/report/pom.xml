@@ -16,6 +16,7 @@
   <properties>
     <!-- If true, a test that was skipped for a missing prerequisite fails the build. -->
     <requirePrerequisites>false</requirePrerequisites>
+    <!-- Every stage ends with the report. -->
     <skipTests>false</skipTests>
     <java.executable>java</java.executable>
   </properties>
@@ -250,6 +251,7 @@
                   <goal>report-aggregate</goal>
                 </goals>
                 <configuration>
+                  <skip>${skip.coverage}</skip>
                   <excludes>
                     <!-- The libraries that the JUnit extension bundles. -->
                     <exclude>META-INF/sluicemq/**</exclude>
