@@ -8,6 +8,7 @@ import com.rabbitmq.client.Connection;
 import com.rabbitmq.client.ConnectionFactory;
 import com.rabbitmq.client.impl.NetworkConnection;
 import io.sluicemq.server.InternalBroker;
+import io.sluicemq.testkit.TestDeadline;
 import java.io.ByteArrayInputStream;
 import java.io.InputStream;
 import java.nio.charset.StandardCharsets;
@@ -157,7 +158,7 @@ class CliDocsIT {
                 .redirectErrorStream(true)
                 .start();
         String output = new String(bash.getInputStream().readAllBytes(), StandardCharsets.UTF_8);
-        assertThat(bash.waitFor(30, TimeUnit.SECONDS)).as(line).isTrue();
+        assertThat(bash.waitFor(TestDeadline.SECONDS, TimeUnit.SECONDS)).as(line).isTrue();
         assertThat(output).as(line).isEmpty();
         List<Call> found = new ArrayList<>();
         try (Stream<Path> folders = Files.list(calls)) {

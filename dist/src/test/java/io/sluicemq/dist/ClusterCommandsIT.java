@@ -18,7 +18,6 @@ import java.net.http.HttpResponse;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.time.Duration;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -108,12 +107,12 @@ class ClusterCommandsIT {
     }
 
     private void awaitText(String node, String path, String text) {
-        await().atMost(Duration.ofSeconds(40)).untilAsserted(() -> assertThat(get(node, path)).contains(text));
+        await().untilAsserted(() -> assertThat(get(node, path)).contains(text));
     }
 
     /** Waits until a file of a node's cluster state contains the text. */
     private void awaitReplicated(String node, String text) {
-        await().atMost(Duration.ofSeconds(40)).ignoreExceptions().until(() -> {
+        await().ignoreExceptions().until(() -> {
             try (Stream<Path> files = Files.walk(dir.resolve(node).resolve("cluster"))) {
                 for (Path file : files.filter(Files::isRegularFile).toList()) {
                     if (Files.readString(file, StandardCharsets.ISO_8859_1).contains(text)) {
@@ -159,7 +158,7 @@ class ClusterCommandsIT {
             start("c", "");
             assertThat(local("c", 0, "user add unjoined --no-password")).contains("discards its own users");
             remote("a", "cluster add c");
-            await().atMost(Duration.ofSeconds(40)).untilAsserted(() -> assertThat(log.messages(Level.WARN))
+            await().untilAsserted(() -> assertThat(log.messages(Level.WARN))
                     .anyMatch(line -> line.endsWith("discarded user 'early', user 'unjoined'")));
         }
         assertThat(local("a", 1, "cluster add d")).contains("node d is not in cluster.nodes");

@@ -116,11 +116,11 @@ class ContainerEntryPointIT {
         assertThat(InProcessCli.plain("cluster", "init", "--data", dir.resolve("a").toString()).code()).isZero();
 
         for (String node : List.of("b", "c")) {
-            await().atMost(Duration.ofMinutes(2)).untilAsserted(() -> assertThat(dir.resolve(node + "/users.yaml"))
+            await().untilAsserted(() -> assertThat(dir.resolve(node + "/users.yaml"))
                     .hasSameBinaryContentAs(dir.resolve("a/users.yaml")));
         }
         for (String url : urls) {
-            await().atMost(Duration.ofMinutes(2)).pollInterval(Duration.ofSeconds(1))
+            await().pollInterval(Duration.ofSeconds(1))
                     .until(() -> status(url, "ann", PASSWORD) == 200);
         }
         assertThat(isHealthy("b")).isTrue();

@@ -53,6 +53,6 @@ class DemoCommandIT {
     }
 
     private static void eventually(Callable<Boolean> condition) {
-        await().atMost(Duration.ofMinutes(1)).pollInterval(Duration.ofMillis(500)).until(condition);
+        await().pollInterval(Duration.ofMillis(500)).until(condition);
     }
 }

@@ -3,6 +3,7 @@ package io.sluicemq.dist;
 import io.sluicemq.dist.DocPage.Block;
 import io.sluicemq.dist.DocPage.Mark;
 import io.sluicemq.testkit.FreePorts;
+import io.sluicemq.testkit.TestDeadline;
 import java.io.IOException;
 import java.io.PrintWriter;
 import java.io.StringWriter;
@@ -24,7 +25,6 @@ import java.util.regex.Pattern;
  */
 final class DocPageRunner {
 
-    private static final long TIMEOUT_SECONDS = 280;
     private static final String NUMBER = "\\d[\\d.]*(?: (?:B|KiB|MiB|GiB|ms|s)\\b)?";
 
     private final Map<Pattern, String> substitutions;
@@ -81,7 +81,7 @@ final class DocPageRunner {
                 .start();
         List<String> problems = new ArrayList<>();
         try {
-            boolean ended = process.waitFor(TIMEOUT_SECONDS, TimeUnit.SECONDS);
+            boolean ended = process.waitFor(TestDeadline.WHOLE_TEST.toSeconds(), TimeUnit.SECONDS);
             if (!ended || process.exitValue() != 0) {
                 problems.add(page + ":" + Files.readString(dir.resolve("run/at")).strip()
                         + (ended ? ": a command has failed with " + process.exitValue() : ": timed out")

@@ -3,12 +3,12 @@ package io.sluicemq.dist;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.sluicemq.server.InternalBroker;
+import io.sluicemq.testkit.TestDeadline;
 import java.io.ByteArrayOutputStream;
 import java.io.PrintStream;
 import java.io.PrintWriter;
 import java.io.StringWriter;
 import java.nio.charset.StandardCharsets;
-import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.atomic.AtomicInteger;
@@ -72,7 +72,7 @@ final class InProcessCli {
         } finally {
             thread.interrupt();
         }
-        assertThat(thread.join(Duration.ofSeconds(20))).isTrue();
+        assertThat(thread.join(TestDeadline.DURATION)).isTrue();
         return new Result(code.get(), out.toString(), err.toString());
     }
 

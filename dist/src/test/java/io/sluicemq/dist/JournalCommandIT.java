@@ -2,6 +2,7 @@ package io.sluicemq.dist;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.sluicemq.testkit.TestDeadline;
 import java.io.BufferedReader;
 import java.io.IOException;
 import java.io.InputStream;
@@ -94,7 +95,7 @@ class JournalCommandIT {
                     .containsExactly("sluicemq: data directory " + data + " is in use by process " + broker.pid()
                             + ": stop the broker first");
             broker.toHandle().destroy();
-            assertThat(broker.waitFor(20, TimeUnit.SECONDS)).isTrue();
+            assertThat(broker.waitFor(TestDeadline.SECONDS, TimeUnit.SECONDS)).isTrue();
         } finally {
             broker.toHandle().destroyForcibly();
         }

@@ -12,7 +12,6 @@ import java.net.URI;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.time.Duration;
 import java.util.Base64;
 import java.util.List;
 import org.junit.jupiter.api.Tag;
@@ -116,7 +115,7 @@ class LinkCommandsIT {
     }
 
     private static void awaitOutput(InProcessCli cli, String command, String... expected) {
-        await().atMost(Duration.ofSeconds(60))
+        await()
                 .untilAsserted(() -> assertThat(cli.run(command.split(" ")).out()).containsSubsequence(expected));
     }
 

@@ -1,5 +1,6 @@
 package io.sluicemq.dist;
 
+import io.sluicemq.testkit.TestDeadline;
 import java.io.File;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
@@ -12,7 +13,6 @@ import java.util.stream.Stream;
 
 /** Runs the launcher script of an unpacked archive in a clean environment. */
 final class ScriptRunner {
-    private static final long TIMEOUT_SECONDS = 280;
 
     record Result(int exitCode, List<String> out, List<String> err) {}
 
@@ -55,8 +55,9 @@ final class ScriptRunner {
                 .redirectError(err.toFile())
                 .start();
         try {
-            if (!process.waitFor(TIMEOUT_SECONDS, TimeUnit.SECONDS)) {
-                throw new IllegalStateException("still running after " + TIMEOUT_SECONDS + " s: " + List.of(command));
+            if (!process.waitFor(TestDeadline.WHOLE_TEST.toSeconds(), TimeUnit.SECONDS)) {
+                throw new IllegalStateException(
+                        "still running after " + TestDeadline.WHOLE_TEST.toSeconds() + " s: " + List.of(command));
             }
         } finally {
             process.destroyForcibly();

@@ -2,6 +2,7 @@ package io.sluicemq.dist;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.sluicemq.testkit.TestDeadline;
 import java.io.BufferedReader;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -42,7 +43,7 @@ class ServeIT {
 
             process.toHandle().destroy();
 
-            assertThat(process.waitFor(20, TimeUnit.SECONDS)).isTrue();
+            assertThat(process.waitFor(TestDeadline.SECONDS, TimeUnit.SECONDS)).isTrue();
             assertThat(process.exitValue()).isZero();
             assertThat(out.readLine()).isNull();
             List<String> log = err.lines().toList();
@@ -67,7 +68,7 @@ class ServeIT {
         try (BufferedReader out = process.inputReader(); BufferedReader err = process.errorReader()) {
             assertThat(out.readLine()).startsWith("SluiceMQ ready in ");
             process.toHandle().destroy();
-            assertThat(process.waitFor(20, TimeUnit.SECONDS)).isTrue();
+            assertThat(process.waitFor(TestDeadline.SECONDS, TimeUnit.SECONDS)).isTrue();
 
             List<JsonNode> log = err.lines().map(JsonMapper.shared()::readTree).toList();
             assertThat(log).allSatisfy(line -> assertThat(line.propertyNames()).containsExactlyInAnyOrder(

@@ -8,6 +8,7 @@ import com.rabbitmq.client.Channel;
 import com.rabbitmq.client.Connection;
 import com.rabbitmq.client.ConnectionFactory;
 import io.sluicemq.testkit.ChildJvm;
+import io.sluicemq.testkit.TestDeadline;
 import java.io.BufferedReader;
 import java.io.IOException;
 import java.io.InputStream;
@@ -25,7 +26,7 @@ import org.junit.jupiter.api.io.TempDir;
 
 /** Runs a broker whose standard error nobody reads. */
 @Tag("full")
-@Timeout(value = 200, threadMode = Timeout.ThreadMode.SEPARATE_THREAD)
+@Timeout(value = TestDeadline.WHOLE_TEST_SECONDS, threadMode = Timeout.ThreadMode.SEPARATE_THREAD)
 class StalledLogIT {
     /** Each logs five lines, and together they exceed the pipe and the queue. */
     private static final int CONNECTIONS = 250;
@@ -52,7 +53,7 @@ class StalledLogIT {
 
             askForMissingQueues(uris.getFirst(), CONNECTIONS / 5);
             process.toHandle().destroy();
-            assertThat(process.waitFor(60, TimeUnit.SECONDS)).isTrue();
+            assertThat(process.waitFor(TestDeadline.SECONDS, TimeUnit.SECONDS)).isTrue();
             assertThat(process.exitValue()).isZero();
         } finally {
             process.toHandle().destroyForcibly();

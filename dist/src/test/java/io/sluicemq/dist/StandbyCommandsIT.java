@@ -10,7 +10,6 @@ import io.sluicemq.standby.StandbyProcess;
 import io.sluicemq.testkit.FreePorts;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.time.Duration;
 import java.util.List;
 import java.util.Map;
 import org.junit.jupiter.api.Tag;
@@ -19,7 +18,6 @@ import org.junit.jupiter.api.io.TempDir;
 
 @Tag("full")
 class StandbyCommandsIT {
-    private static final Duration TIMEOUT = Duration.ofSeconds(60);
 
     @TempDir
     Path directory;
@@ -39,7 +37,7 @@ class StandbyCommandsIT {
         try (InternalBroker _ = InternalBroker.builder().config(config).data(Path.of(a)).start();
                 StandbyProcess standby = StandbyProcess.start(
                         new ServeOptions(config, Path.of(b), null, null, null, List.of(), Map.of()))) {
-            await().atMost(TIMEOUT).until(() -> standby.standby().status().isPresent());
+            await().until(() -> standby.standby().status().isPresent());
             assertThat(plain("promote", "--data", a).err()).contains("is not a standby");
             assertThat(plain("promote", "--data", b, "--dry-run").out()).contains("The recovery point is");
             assertThat(plain("fence", "--data", a).err()).startsWith("Fenced");

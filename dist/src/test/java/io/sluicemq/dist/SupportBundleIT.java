@@ -26,7 +26,6 @@ import java.net.http.HttpResponse;
 import java.nio.channels.ServerSocketChannel;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.time.Duration;
 import java.util.Base64;
 import java.util.Collections;
 import java.util.Map;
@@ -148,7 +147,7 @@ class SupportBundleIT {
         try (LogCapture log = new LogCapture();
                 InternalBroker broker = InternalBroker.builder().config(config).httpPort(0).data(data).start()) {
             // A shard serves its virtual hosts only once it has applied its first catalog.
-            await().atMost(Duration.ofMinutes(1))
+            await()
                     .until(() -> broker.shardAdmin().map(shard -> shard.view().refusal("/") == null).orElse(true));
             InProcessCli shell = InProcessCli.of(broker);
             put(broker, "/api/users/carol", "{'password':'PLANTED-api','tags':''}");
@@ -177,7 +176,7 @@ class SupportBundleIT {
             parts.keySet().stream().filter(name -> name.endsWith(".json"))
                     .forEach(name -> JsonYamlCodec.read(parts.get(name)));
             // A bug report usually has the log too.
-            await().atMost(Duration.ofMinutes(1)).untilAsserted(() -> assertThat(log.messages(Level.WARN))
+            await().untilAsserted(() -> assertThat(log.messages(Level.WARN))
                     .anyMatch(line -> line.contains("https://127.0.0.1:1/keys")));
             assertThat(log.messages(Level.INFO)).noneMatch(line -> line.contains(SECRET));
         }

@@ -7,11 +7,11 @@ import com.rabbitmq.client.AMQP;
 import com.rabbitmq.client.Channel;
 import com.rabbitmq.client.ConnectionFactory;
 import io.sluicemq.server.InternalBroker;
+import io.sluicemq.testkit.TestDeadline;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.time.Duration;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.FutureTask;
@@ -109,7 +109,7 @@ class TopicCommandsIT {
         run("declare queue mail");
         run("declare binding later mail");
         run("send mail reminder --exchange later -H x-delay=3600000 --count 2");
-        await().atMost(Duration.ofSeconds(60))
+        await()
                 .until(() -> run("browse amq.delayed.later --state scheduled").lines().count() == 3);
 
         assertThat(run("browse amq.delayed.later")).contains(" DUE ");
@@ -140,14 +140,14 @@ class TopicCommandsIT {
         var printed = new FutureTask<>(() -> run("subscribe prices.# --selector amount>5 --count 1"));
         Channel channel = channel();
         Thread.ofPlatform().daemon().start(printed);
-        await().atMost(Duration.ofSeconds(60)).until(() -> broker.counters().consumers() == 1);
+        await().until(() -> broker.counters().consumers() == 1);
         for (int amount : List.of(1, 9)) {
             channel.basicPublish("amq.topic", "prices.eur",
                     new AMQP.BasicProperties.Builder().headers(Map.of("amount", amount)).build(),
                     ("price " + amount).getBytes(StandardCharsets.UTF_8));
         }
 
-        assertThat(printed.get(60, TimeUnit.SECONDS)).isEqualTo("price 9\n");
+        assertThat(printed.get(TestDeadline.SECONDS, TimeUnit.SECONDS)).isEqualTo("price 9\n");
         channel.getConnection().close();
     }
 
@@ -175,7 +175,7 @@ class TopicCommandsIT {
         channel.basicPublish("", "full", null, new byte[1]);
         channel.basicPublish("", "full", null, new byte[1]);
         Path saved = dir.resolve("data/history.json");
-        await().atMost(Duration.ofSeconds(60))
+        await()
                 .until(() -> Files.exists(saved) && Files.readString(saved).contains("no consumers"));
         byte[] atCrash = Files.readAllBytes(saved);
         run("delete vhost old");
@@ -191,7 +191,7 @@ class TopicCommandsIT {
             run("declare vhost old");
             assertThat(run("get events admin_action")).containsOnlyOnce("declared the queue").doesNotContain("secret");
             // A shutdown waits only briefly for the last save.
-            await().atMost(Duration.ofSeconds(60)).until(() -> !Files.readString(saved).contains("secret"));
+            await().until(() -> !Files.readString(saved).contains("secret"));
             broker.close();
         }
         Files.writeString(saved, "{\"blocking\": 1");

@@ -7,6 +7,7 @@ import com.rabbitmq.client.ConnectionFactory;
 import io.sluicemq.api.users.UserLimit;
 import io.sluicemq.api.users.UserView;
 import io.sluicemq.server.InternalBroker;
+import io.sluicemq.testkit.TestDeadline;
 import java.io.PrintWriter;
 import java.io.StringWriter;
 import java.nio.file.Files;
@@ -112,7 +113,7 @@ class UserCommandIT {
         factory.setPort(broker.amqpPort());
         factory.setUsername(user);
         factory.setPassword(password);
-        factory.setHandshakeTimeout(60_000);
+        factory.setHandshakeTimeout(TestDeadline.MILLIS);
         assertThatCode(() -> factory.newConnection().close()).doesNotThrowAnyException();
     }
 

@@ -11,6 +11,7 @@ import io.sluicemq.adminclient.AdminSocketUnreachableException;
 import io.sluicemq.management.http.HttpApi;
 import io.sluicemq.management.http.HttpOptions;
 import io.sluicemq.management.http.route.ApiResponse;
+import io.sluicemq.testkit.TestDeadline;
 import java.io.EOFException;
 import java.io.IOException;
 import java.net.StandardProtocolFamily;
@@ -41,7 +42,6 @@ class AdminSocketIT {
 
     private static final JsonMapper JSON = JsonMapper.builder().build();
     private static final String GET = "GET / HTTP/1.0\r\nHost: localhost\r\n\r\n";
-    private static final Duration LONG = Duration.ofSeconds(20);
     private static final HttpOptions SHORT_TIMEOUTS =
             HttpOptions.of("localhost", 0).withTimeouts(Duration.ofMillis(50), Duration.ofMillis(50));
 
@@ -88,7 +88,7 @@ class AdminSocketIT {
                 () -> request -> arrived.complete(null) ? slow.join() : echo(request))) {
             FutureTask<String> first = new FutureTask<>(() -> request("slow"));
             Thread.startVirtualThread(first);
-            assertThat(arrived).succeedsWithin(LONG);
+            assertThat(arrived).succeedsWithin(TestDeadline.DURATION);
             assertThat(request("quick")).isEqualTo("quick");
             assertThat(first).isNotDone();
 
@@ -155,7 +155,7 @@ class AdminSocketIT {
             stalled.write(ByteBuffer.wrap(GET.getBytes(StandardCharsets.UTF_8)));
 
             // The server closes the connection with most of the response unsent.
-            assertThatThrownBy(() -> await().atMost(LONG).until(() -> stalled.write(ByteBuffer.allocate(1)) < 0))
+            assertThatThrownBy(() -> await().until(() -> stalled.write(ByteBuffer.allocate(1)) < 0))
                     .hasStackTraceContaining("Broken pipe");
         }
     }
@@ -171,7 +171,7 @@ class AdminSocketIT {
             // A further connection is served only after the server has closed one of the sixteen.
             assertThat(raw(socket, GET)).contains(" 200 ");
 
-            await().atMost(LONG).untilAsserted(() -> assertThat(idle).anySatisfy(each -> {
+            await().untilAsserted(() -> assertThat(idle).anySatisfy(each -> {
                 each.configureBlocking(false);
                 assertThat(each.read(ByteBuffer.allocate(1))).isEqualTo(-1);
             }));

@@ -14,6 +14,7 @@ import io.sluicemq.store.disk.RecordVersion;
 import io.sluicemq.store.replica.Epoch;
 import io.sluicemq.testkit.FreePorts;
 import io.sluicemq.testkit.RunsElections;
+import io.sluicemq.testkit.TestDeadline;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.Files;
@@ -56,7 +57,7 @@ public final class LocalNodes implements AutoCloseable {
                 .pollInSameThread()
                 .pollDelay(Duration.ZERO)
                 .pollInterval(Duration.ofMillis(20))
-                .atMost(Duration.ofSeconds(60))
+                .atMost(TestDeadline.DURATION)
                 .until(condition::getAsBoolean);
     }
 

@@ -17,6 +17,7 @@ import io.sluicemq.store.replica.EpochEndedException;
 import io.sluicemq.testkit.FreePorts;
 import io.sluicemq.testkit.RunsElections;
 import io.sluicemq.testkit.TestCertificates;
+import io.sluicemq.testkit.TestDeadline;
 import java.io.IOException;
 import java.net.ConnectException;
 import java.net.Socket;
@@ -26,7 +27,6 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
 import java.security.KeyStore;
-import java.time.Duration;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
@@ -106,7 +106,7 @@ class RatisClusterIT {
     void shouldFailOverAndDiscardWhatAnIsolatedLeaderDidNotCommit() throws IOException {
         formCluster();
         a.put("committed");
-        assertThat(b.cluster.callLeader(new byte[6 << 20], Duration.ofSeconds(30))).asString().isEqualTo("a:6291456");
+        assertThat(b.cluster.callLeader(new byte[6 << 20], TestDeadline.DURATION)).asString().isEqualTo("a:6291456");
         b.cannotReach(a);
         c.cannotReach(a);
         a.cannotReach(b, c);
@@ -179,7 +179,7 @@ class RatisClusterIT {
         nodes.leader().put("later");
         for (LocalNodes.Node node : List.of(a, b, c)) {
             var origin = new DirectoryOrigin(node.data.resolve("cluster"));
-            Awaitility.await().atMost(Duration.ofSeconds(60)).until(() -> !origin.detectCopy());
+            Awaitility.await().until(() -> !origin.detectCopy());
         }
         a.crash();
         assertThat(nodes.leader().cluster.documents()).containsKey("acknowledged");

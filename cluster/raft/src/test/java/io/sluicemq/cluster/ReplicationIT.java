@@ -10,6 +10,7 @@ import io.sluicemq.store.JournalFiles;
 import io.sluicemq.store.disk.DiskFile;
 import io.sluicemq.testkit.RunsElections;
 import io.sluicemq.testkit.TcpProxy;
+import io.sluicemq.testkit.TestDeadline;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.file.Files;
@@ -148,7 +149,7 @@ class ReplicationIT {
             return true;
         });
         try {
-            stuck.get(1, TimeUnit.MINUTES);
+            stuck.get(TestDeadline.SECONDS, TimeUnit.SECONDS);
             a.put("missed");
             b.awaitDocument("missed");
         } finally {
@@ -156,7 +157,7 @@ class ReplicationIT {
         }
 
         c.crash();
-        write().get(1, TimeUnit.MINUTES);
+        write().get(TestDeadline.SECONDS, TimeUnit.SECONDS);
         assertThat(epoch.ended()).isNotDone();
     }
 

@@ -9,7 +9,6 @@ import java.util.List;
 import java.util.Queue;
 import java.util.SplittableRandom;
 import java.util.concurrent.LinkedBlockingQueue;
-import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicLong;
 import org.junit.jupiter.api.Test;
@@ -111,8 +110,7 @@ class BoundedUsageTest {
                 }
             }));
         }
-        long giveUpAt = System.nanoTime() + TimeUnit.SECONDS.toNanos(30);
-        while (waits.get() < users.size() && System.nanoTime() < giveUpAt) {
+        while (waits.get() < users.size() && !Thread.currentThread().isInterrupted()) {
             Thread.onSpinWait();
         }
         assertThat(waits).hasValue(users.size());
@@ -120,7 +118,7 @@ class BoundedUsageTest {
             home.tell();
         }
         for (Thread user : users) {
-            assertThat(user.join(java.time.Duration.ofSeconds(60))).as("a thread was never woken").isTrue();
+            user.join();
         }
         home.over = true;
         home.tell();
@@ -149,9 +147,7 @@ class BoundedUsageTest {
             LinkedBlockingQueue<Boolean> served = new LinkedBlockingQueue<>();
             inbox.add(new Waiter(bytes, served));
             try {
-                if (served.poll(30, TimeUnit.SECONDS) == null) {
-                    throw new AssertionError("never woken");
-                }
+                served.take();
             } catch (InterruptedException e) {
                 throw new AssertionError(e);
             }

@@ -4,11 +4,12 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.sluicemq.api.auth.PatternVariables;
+import io.sluicemq.testkit.CpuTime;
+import java.time.Duration;
 import java.util.List;
 import java.util.Random;
 import java.util.regex.Pattern;
 import org.junit.jupiter.api.Test;
-import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
@@ -66,10 +67,11 @@ class LookaroundRegexTest {
 
     /** Backtracking would take exponential time, and evaluating each lookahead separately quadratic time. */
     @Test
-    @Timeout(60)
     void shouldMatchInLinearTime() {
-        assertThat(ResourceNamePattern.of("regex:^((?!((?=(a*)*b).)*c)(a+)+)+$").matches("a".repeat(100_000) + "b"))
-                .isFalse();
+        CpuTime.assertAtMost(Duration.ofMinutes(1), () -> {
+            assertThat(ResourceNamePattern.of("regex:^((?!((?=(a*)*b).)*c)(a+)+)+$").matches("a".repeat(100_000) + "b"))
+                    .isFalse();
+        });
     }
 
     @ParameterizedTest

@@ -2,11 +2,12 @@ package io.sluicemq.security;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
-import static org.junit.jupiter.api.Assertions.assertTimeout;
 
 import io.sluicemq.api.auth.PatternVariables;
 import io.sluicemq.api.auth.Permission;
 import io.sluicemq.api.users.PermissionPatterns;
+import io.sluicemq.testkit.CpuTime;
+import io.sluicemq.testkit.TestDeadline;
 import java.time.Duration;
 import java.util.Collections;
 import java.util.List;
@@ -27,7 +28,7 @@ class ResourceNamePatternTest {
 
     @ParameterizedTest
     @ValueSource(strings = {"(?i)^[a-\\x{FFFD}]+$", "(?i)^(?!amq)[a-\\x{FFFD}]+$", "(?i)^q{client-id}$"})
-    @Timeout(value = 120, threadMode = Timeout.ThreadMode.SEPARATE_THREAD)
+    @Timeout(value = TestDeadline.WHOLE_TEST_SECONDS, threadMode = Timeout.ThreadMode.SEPARATE_THREAD)
     void shouldIgnoreCaseWithLettersThatRe2DoesNotKnow(String regex) {
         String letter = "\u1C80";
         ResourceNamePattern pattern =
@@ -90,7 +91,7 @@ class ResourceNamePatternTest {
     void shouldAvoidCatastrophicBacktracking() {
         ResourceNamePattern evil = ResourceNamePattern.of("regex:^(a+)+(a+)+(a+)+$");
         ResourceNamePattern words = ResourceNamePattern.of(String.join(".", Collections.nCopies(100, "#.a")));
-        assertTimeout(Duration.ofSeconds(5), () -> {
+        CpuTime.assertAtMost(Duration.ofSeconds(5), () -> {
             assertThat(evil.matches("a".repeat(250) + "b")).isFalse();
             assertThat(words.matches("a.".repeat(120) + "b")).isFalse();
         });

@@ -3,6 +3,7 @@ package io.sluicemq.store;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.sluicemq.store.disk.FileSystemDisk;
+import io.sluicemq.testkit.TestDeadline;
 import io.sluicemq.testkit.ThreadLoop;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -139,7 +140,8 @@ class JournalConcurrencyIT {
         journal.start(null);
         producers.forEach(producer -> producer.loop.execute(producer::go));
         for (Producer producer : producers) {
-            assertThat(producer.done.await(100, TimeUnit.SECONDS)).as("loop %s", producer.loop.index()).isTrue();
+            assertThat(producer.done.await(TestDeadline.SECONDS, TimeUnit.SECONDS)).as("loop %s", producer.loop.index())
+                    .isTrue();
             producer.loop.close();
             assertThat(producer.loop.failures().last()).isNull();
             assertThat(producer.wrongReads).isZero();

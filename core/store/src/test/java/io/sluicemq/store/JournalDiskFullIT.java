@@ -8,6 +8,7 @@ import static org.junit.jupiter.api.Assumptions.assumeTrue;
 import io.sluicemq.store.disk.DiskFullException;
 import io.sluicemq.store.disk.FileSystemDisk;
 import io.sluicemq.testkit.LogCapture;
+import io.sluicemq.testkit.TestDeadline;
 import io.sluicemq.testkit.ThreadLoop;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -15,7 +16,6 @@ import java.nio.channels.FileChannel;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
-import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Queue;
@@ -230,7 +230,7 @@ class JournalDiskFullIT {
             CompletableFuture<Long> position = new CompletableFuture<>();
             loop.execute(
                     () -> position.complete(SimulatedJournal.append(client, type, "f".repeat(bytes), reserved)));
-            long at = position.get(10, TimeUnit.SECONDS);
+            long at = position.get(TestDeadline.SECONDS, TimeUnit.SECONDS);
             if (at != JournalClient.NO_CAPACITY) {
                 appended.add(at);
             }
@@ -243,7 +243,7 @@ class JournalDiskFullIT {
             Checkpoint checkpoint = journal.beginCheckpoint(journal.end());
             checkpoint.append(ByteBuffer.allocate(bytes));
             checkpoint.commit(loop, outcome::complete);
-            return outcome.get(10, TimeUnit.SECONDS);
+            return outcome.get(TestDeadline.SECONDS, TimeUnit.SECONDS);
         }
 
         JournalState.Kind state() {
@@ -251,16 +251,16 @@ class JournalDiskFullIT {
         }
 
         void awaitState(JournalState.Kind kind) {
-            await().atMost(Duration.ofSeconds(10)).until(this::state, kind::equals);
+            await().until(this::state, kind::equals);
         }
 
         void awaitDurable(long position) {
-            await().atMost(Duration.ofSeconds(10)).until(() -> journal.durable() > position);
+            await().until(() -> journal.durable() > position);
         }
 
         /** Waits until the journal has allocated this many segments. */
         void awaitSegments(int count) {
-            await().atMost(Duration.ofSeconds(10))
+            await()
                     .until(() -> namesIn(directory).stream().filter(name -> name.endsWith(".log")).count() == count);
         }
 

@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.sluicemq.store.sim.SimulatedDisk;
 import io.sluicemq.testkit.LogCapture;
+import io.sluicemq.testkit.TestDeadline;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;
@@ -251,7 +252,7 @@ class JournalRecoveryIT {
 
     /** A client can send a payload in which every word looks like the header of a large record. */
     @Test
-    @Timeout(120) // a scan that verifies each forged record takes hours
+    @Timeout(TestDeadline.SECONDS) // a scan that verifies each forged record takes hours
     @Tag("full")
     void shouldScanForgedRecordHeadersQuickly() throws IOException {
         byte[] segment = java.util.Arrays.copyOf(good, 64 << 20);

@@ -6,8 +6,8 @@ import static org.awaitility.Awaitility.await;
 import io.netty.buffer.ByteBuf;
 import io.sluicemq.api.transport.ProtocolEngine;
 import io.sluicemq.api.transport.TransportConnection;
+import io.sluicemq.testkit.TestDeadline;
 import java.net.Socket;
-import java.time.Duration;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
@@ -39,7 +39,7 @@ final class BlockedReader implements ProtocolEngine {
                 }
                 return null;
             });
-            await().atMost(Duration.ofSeconds(30)).until(() -> CompletableFuture.supplyAsync(
+            await().atMost(TestDeadline.DURATION).until(() -> CompletableFuture.supplyAsync(
                     () -> !relay.isReading() && relay.receivedBytes() > 1 << 18, relay.loop()::execute).get());
             assertThat(written).isNotDone();
         }

@@ -15,6 +15,7 @@ import io.sluicemq.api.transport.Protocol;
 import io.sluicemq.api.transport.TransportConnection;
 import io.sluicemq.base.TaskFailureHandler;
 import io.sluicemq.base.resource.ResourceRegistry;
+import io.sluicemq.testkit.TestDeadline;
 import java.io.IOException;
 import java.net.ConnectException;
 import java.net.InetAddress;
@@ -50,7 +51,7 @@ class ClientRelayIT {
     private final TaskFailureHandler failures = new TaskFailureHandler();
     private final NettyLoopGroup loops =
             new NettyLoopGroup(2, SocketIoBackend.preferred(), failures, Duration.ZERO, SocketBudget.unlimited());
-    private final TcpConnector connector = new TcpConnector(loops, Duration.ofSeconds(30));
+    private final TcpConnector connector = new TcpConnector(loops, TestDeadline.DURATION);
     private final ClientRelay relay = new ClientRelay("b", loops.all(), connector, StubProtocol.echo());
     private TcpListener follower;
 
@@ -79,7 +80,7 @@ class ClientRelayIT {
 
     private static Socket connect(TcpListener listener) throws IOException {
         Socket socket = new Socket(HOST, listener.address().getPort());
-        socket.setSoTimeout(30_000);
+        socket.setSoTimeout(TestDeadline.MILLIS);
         socket.getOutputStream().write(
                 ByteBuffer.allocate(9).put("ECHO".getBytes(StandardCharsets.US_ASCII)).put(FRAME).array());
         return socket;
@@ -102,7 +103,7 @@ class ClientRelayIT {
     @Test
     void shouldConnectAgainIfTheLeaderDropsAWaitingClient() throws Exception {
         try (ServerSocket leader = new ServerSocket(0, 1, InetAddress.getLoopbackAddress())) {
-            leader.setSoTimeout(30_000);
+            leader.setSoTimeout(TestDeadline.MILLIS);
             announce("a", leader.getLocalPort());
             // An announcement that reached the client later would start an attempt of its own.
             loops.all().forEach(loop -> CompletableFuture.runAsync(() -> {}, loop::execute).join());
@@ -123,7 +124,7 @@ class ClientRelayIT {
             return relay.open(wire);
         })), false));
         try (ServerSocket leader = new ServerSocket(0, 1, InetAddress.getLoopbackAddress())) {
-            leader.setSoTimeout(30_000);
+            leader.setSoTimeout(TestDeadline.MILLIS);
             announce("a", leader.getLocalPort());
             loops.all().forEach(loop -> CompletableFuture.runAsync(() -> {}, loop::execute).join());
             try (Socket client = connect(follower)) {
@@ -136,7 +137,7 @@ class ClientRelayIT {
                         .isTrue();
             }
             try (Socket forwarded = leader.accept()) {
-                forwarded.setSoTimeout(30_000);
+                forwarded.setSoTimeout(TestDeadline.MILLIS);
                 forwarded.getOutputStream().write(RelayHeader.ACCEPTED);
                 assertThat(forwarded.getInputStream().readAllBytes()).endsWith(FRAME);
             }
@@ -159,7 +160,8 @@ class ClientRelayIT {
 
         BlockedReader.fillAndReset(connect(follower), opened.get());
 
-        assertThat(reader.get().total.get(30, TimeUnit.SECONDS)).isEqualTo(drains ? follower.counters().bytesIn() : 0);
+        assertThat(reader.get().total.get(TestDeadline.SECONDS, TimeUnit.SECONDS))
+                .isEqualTo(drains ? follower.counters().bytesIn() : 0);
         await().until(() -> follower.counters().open() == 0);
     }
 
@@ -190,7 +192,7 @@ class ClientRelayIT {
                 each.close();
             }
         }
-        await().atMost(Duration.ofSeconds(30)).until(() -> leader.counters().open() <= TRUNKS);
+        await().until(() -> leader.counters().open() <= TRUNKS);
     }
 
     @Test
@@ -200,18 +202,18 @@ class ClientRelayIT {
             client.getInputStream().skipNBytes(FRAME.length);
             CompletableFuture<Void> stopped = leader.stop("bye", Duration.ofMinutes(5));
             assertThat(client.getInputStream().readAllBytes()).asString().isEqualTo("bye");
-            stopped.get(30, TimeUnit.SECONDS);
+            stopped.get(TestDeadline.SECONDS, TimeUnit.SECONDS);
         }
     }
 
     @Test
     void shouldReplaceATrunkThatDoesNotRespond() throws Exception {
         try (ServerSocket leader = new ServerSocket(0, 1, InetAddress.getLoopbackAddress())) {
-            leader.setSoTimeout(30_000);
+            leader.setSoTimeout(TestDeadline.MILLIS);
             announce("a", leader.getLocalPort());
             loops.all().forEach(loop -> CompletableFuture.runAsync(() -> {}, loop::execute).join());
             try (var _ = connect(follower); Socket silent = leader.accept()) {
-                silent.setSoTimeout(30_000);
+                silent.setSoTimeout(TestDeadline.MILLIS);
                 silent.getOutputStream().write(RelayHeader.TRUNK_ACCEPTED);
                 assertThat(silent.getInputStream().readAllBytes()).endsWith(frame(RelayTrunk.CLOSE, 1, 0));
             }
@@ -228,7 +230,7 @@ class ClientRelayIT {
         ByteBuf header = Unpooled.buffer();
         new RelayHeader("trunk 1", peer, entryPoint, 7, false).write(header);
         try (Socket node = new Socket(HOST, leader.address().getPort())) {
-            node.setSoTimeout(30_000);
+            node.setSoTimeout(TestDeadline.MILLIS);
             header.readBytes(node.getOutputStream(), header.readableBytes());
             assertThat(node.getInputStream().read()).isEqualTo(RelayHeader.TRUNK_ACCEPTED);
             ByteBuf client = Unpooled.buffer();
@@ -244,7 +246,7 @@ class ClientRelayIT {
                 bytes.writeBytes("ECHO".getBytes(StandardCharsets.US_ASCII)).writeZero(value - 4);
             }
             node.getOutputStream().write(ByteBufUtil.getBytes(bytes));
-            await().atMost(Duration.ofSeconds(30)).until(() -> leader.counters().open() == 0);
+            await().until(() -> leader.counters().open() == 0);
         }
     }
 
@@ -260,16 +262,16 @@ class ClientRelayIT {
             TcpListener leader = TcpListener.bind(limited, ListenerOptions.of(HOST, 0));
             leader.route(leader.newService(limited, List.of(StubProtocol.echo()), true));
             try (Socket node = new Socket(HOST, leader.address().getPort())) {
-                node.setSoTimeout(30_000);
+                node.setSoTimeout(TestDeadline.MILLIS);
                 node.getOutputStream().write(ByteBufUtil.getBytes(header));
                 assertThat(node.getInputStream().read()).isEqualTo(RelayHeader.TRUNK_ACCEPTED);
                 assertThat(leader.isSaturated()).isFalse();
 
                 node.getOutputStream().write(frame(RelayTrunk.OPEN, 1, 0));
-                await().atMost(Duration.ofSeconds(30)).until(leader::isSaturated);
+                await().until(leader::isSaturated);
 
                 node.getOutputStream().write(frame(RelayTrunk.CLOSE, 1, 0));
-                await().atMost(Duration.ofSeconds(30)).until(() -> !leader.isSaturated());
+                await().until(() -> !leader.isSaturated());
             }
         }
     }
@@ -327,7 +329,7 @@ class ClientRelayIT {
                 return null;
             });
             TransportConnection wire = opened.get();
-            await().atMost(Duration.ofSeconds(30)).until(() -> CompletableFuture.supplyAsync(
+            await().until(() -> CompletableFuture.supplyAsync(
                     () -> !wire.isReading() && !wire.isWritable(), wire.loop()::execute)
                     .get());
             assertThat(written).isNotDone();

@@ -25,6 +25,7 @@ import io.sluicemq.api.transport.TransportConnection;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.TaskFailureHandler;
 import io.sluicemq.testkit.LogCapture;
+import io.sluicemq.testkit.TestDeadline;
 import io.sluicemq.transport.handover.HandoverService;
 import java.io.IOException;
 import java.net.Socket;
@@ -53,7 +54,7 @@ class HandoverServiceIT {
     private final TaskFailureHandler failures = new TaskFailureHandler();
     private final NettyLoopGroup loops =
             new NettyLoopGroup(2, SocketIoBackend.preferred(), failures, Duration.ZERO, SocketBudget.unlimited());
-    private final TcpConnector connector = new TcpConnector(loops, Duration.ofSeconds(30));
+    private final TcpConnector connector = new TcpConnector(loops, TestDeadline.DURATION);
     private StubShard a;
     private StubShard b;
 
@@ -73,7 +74,7 @@ class HandoverServiceIT {
 
     private static Socket dial(StubShard shard, String text) throws IOException {
         Socket socket = new Socket(HOST, shard.url().port());
-        socket.setSoTimeout(30_000);
+        socket.setSoTimeout(TestDeadline.MILLIS);
         socket.getOutputStream().write(text.getBytes(US_ASCII));
         return socket;
     }
@@ -180,7 +181,7 @@ class HandoverServiceIT {
 
         BlockedReader.fillAndReset(dial(a, "OPEN"), a.opened.get());
 
-        assertThat(reader.get().total.get(30, TimeUnit.SECONDS))
+        assertThat(reader.get().total.get(TestDeadline.SECONDS, TimeUnit.SECONDS))
                 .isEqualTo(drains ? a.listener.counters().bytesIn() - 4 : 0);
         await().until(() -> a.listener.counters().open() == 0);
     }

@@ -8,6 +8,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.TaskFailureHandler;
 import io.sluicemq.testkit.LogCapture;
+import io.sluicemq.testkit.TestDeadline;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Collections;
@@ -77,7 +78,7 @@ class NettyLoopTest {
             first.send(second, done::countDown);
         });
 
-        assertThat(done.await(10, SECONDS)).isTrue();
+        assertThat(done.await(TestDeadline.SECONDS, SECONDS)).isTrue();
         long after = on(second, second::executed);
         assertThat(received).isEqualTo(IntStream.range(0, 200).boxed().toList());
         // One for the batch and one for this query.
@@ -95,7 +96,7 @@ class NettyLoopTest {
         }
         first.execute(() -> first.send(second, done::countDown));
 
-        assertThat(done.await(10, SECONDS)).isTrue();
+        assertThat(done.await(TestDeadline.SECONDS, SECONDS)).isTrue();
         assertThat(received).isEqualTo(IntStream.range(0, 5000).boxed().toList());
     }
 
@@ -112,7 +113,7 @@ class NettyLoopTest {
             });
         });
 
-        assertThat(done.await(10, SECONDS)).isTrue();
+        assertThat(done.await(TestDeadline.SECONDS, SECONDS)).isTrue();
         assertThat(log).containsExactly("task", "hook", "later task");
     }
 
@@ -169,7 +170,7 @@ class NettyLoopTest {
             var later = new CountDownLatch(1);
             first.execute(() -> first.schedule(MILLISECONDS.toNanos(5), later::countDown));
 
-            assertThat(later.await(10, SECONDS)).isTrue();
+            assertThat(later.await(TestDeadline.SECONDS, SECONDS)).isTrue();
             assertThat(failures.count()).isEqualTo(2);
             assertThat(log.withTrace()).hasSize(2);
         }
@@ -185,7 +186,7 @@ class NettyLoopTest {
             never.cancel();
         });
 
-        assertThat(done.await(10, SECONDS)).isTrue();
+        assertThat(done.await(TestDeadline.SECONDS, SECONDS)).isTrue();
         assertThat(log).isEmpty();
     }
 
@@ -221,6 +222,6 @@ class NettyLoopTest {
     private static <T> T on(Loop loop, Supplier<T> work) throws Exception {
         var result = new CompletableFuture<T>();
         loop.execute(() -> result.complete(work.get()));
-        return result.get(10, SECONDS);
+        return result.get(TestDeadline.SECONDS, SECONDS);
     }
 }

@@ -14,6 +14,7 @@ import io.sluicemq.base.TaskFailureHandler;
 import io.sluicemq.base.resource.Holder;
 import io.sluicemq.base.resource.ResourceUsage;
 import io.sluicemq.testkit.TestCertificates;
+import io.sluicemq.testkit.TestDeadline;
 import io.sluicemq.transport.websocket.WebSocketProtocol;
 import java.io.ByteArrayOutputStream;
 import java.io.DataInputStream;
@@ -36,14 +37,12 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
-import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** Floods the layers below the protocol, which itself sees almost nothing. */
 @Tag("full")
-@Timeout(120)
 class SocketTurnsIT {
     private static final byte[] EMPTY_FRAME = new byte[4];
 
@@ -141,7 +140,7 @@ class SocketTurnsIT {
         for (Socket socket : sockets) {
             socket.close();
         }
-        listener.stop("the test is over", Duration.ofMillis(100)).get(10, TimeUnit.SECONDS);
+        listener.stop("the test is over", Duration.ofMillis(100)).get(TestDeadline.SECONDS, TimeUnit.SECONDS);
         loops.close();
         assertThat(failures.count()).isZero();
         assertThat(allocator.metric().usedDirectMemory()).isZero();
@@ -288,7 +287,7 @@ class SocketTurnsIT {
         socket.shutdownOutput();
 
         int total = sent;
-        await().atMost(Duration.ofMinutes(1)).untilAsserted(() -> assertThat(frames).hasValue(total));
+        await().untilAsserted(() -> assertThat(frames).hasValue(total));
     }
 
     @ParameterizedTest
@@ -397,6 +396,6 @@ class SocketTurnsIT {
         out.write(new byte[] {(byte) 0x80, (byte) 0x84, 0, 0, 0, 0, 0, 0, 0, 0});
         client.shutdownOutput();
 
-        await().atMost(Duration.ofMinutes(1)).until(() -> frames.get() == 1);
+        await().until(() -> frames.get() == 1);
     }
 }

@@ -11,6 +11,7 @@ import io.sluicemq.api.transport.TransportConnection;
 import io.sluicemq.base.TaskFailureHandler;
 import io.sluicemq.testkit.RefusingPort;
 import io.sluicemq.testkit.TestCertificates;
+import io.sluicemq.testkit.TestDeadline;
 import java.net.InetAddress;
 import java.net.ServerSocket;
 import java.net.Socket;
@@ -32,13 +33,13 @@ import org.junit.jupiter.api.io.TempDir;
 class TcpConnectorIT {
 
     private static final InetAddress LOOPBACK = InetAddress.getLoopbackAddress();
-    private static final Duration LONG = Duration.ofMinutes(1);
     private static TestCertificates certificates;
 
     private final TaskFailureHandler failures = new TaskFailureHandler();
     private final NettyLoopGroup loops =
             new NettyLoopGroup(1, SocketIoBackend.preferred(), failures, Duration.ZERO, SocketBudget.unlimited());
-    private final TcpConnector connector = new TcpConnector(loops, LONG, host -> new InetAddress[] {LOOPBACK});
+    private final TcpConnector connector =
+            new TcpConnector(loops, TestDeadline.DURATION, host -> new InetAddress[] {LOOPBACK});
 
     @BeforeAll
     static void createCertificates(@TempDir Path directory) {
@@ -54,7 +55,8 @@ class TcpConnectorIT {
     @Test
     void shouldTryEveryAddressOfTheHost() throws Exception {
         TcpConnector two =
-                new TcpConnector(loops, LONG, host -> new InetAddress[] {InetAddress.ofLiteral("::1"), LOOPBACK});
+                new TcpConnector(loops, TestDeadline.DURATION,
+                        host -> new InetAddress[] {InetAddress.ofLiteral("::1"), LOOPBACK});
         try (ServerSocket server = echo(new ServerSocket(0, 1, LOOPBACK))) {
             assertThat(connect(two, "amqp://b", server, LinkTlsConfig.DEFAULT)).isEqualTo("echo 7");
         }
@@ -62,7 +64,7 @@ class TcpConnectorIT {
 
     @Test
     void shouldReportARefusedConnectionAndAnUnknownHost() throws Exception {
-        TcpConnector unknown = new TcpConnector(loops, LONG, host -> {
+        TcpConnector unknown = new TcpConnector(loops, TestDeadline.DURATION, host -> {
             throw new UnknownHostException(host);
         });
 

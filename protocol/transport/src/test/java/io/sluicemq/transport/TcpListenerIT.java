@@ -16,6 +16,7 @@ import io.sluicemq.base.resource.ResourceRegistry;
 import io.sluicemq.base.resource.ResourceUsage;
 import io.sluicemq.testkit.LogCapture;
 import io.sluicemq.testkit.TestCertificates;
+import io.sluicemq.testkit.TestDeadline;
 import java.io.BufferedInputStream;
 import java.io.BufferedOutputStream;
 import java.io.DataInputStream;
@@ -109,7 +110,7 @@ class TcpListenerIT {
             socket.close();
         }
         if (listener != null) {
-            listener.stop("the test is over", Duration.ofMillis(100)).get(10, TimeUnit.SECONDS);
+            listener.stop("the test is over", Duration.ofMillis(100)).get(TestDeadline.SECONDS, TimeUnit.SECONDS);
             assertThat(listener.counters().open()).isZero();
             assertThat(listener.counters().unauthenticated()).isZero();
         }
@@ -131,7 +132,7 @@ class TcpListenerIT {
             clients.add(inBackground(() -> sendAndCompare(socket, new Random(seed))));
         }
         for (CompletableFuture<Void> client : clients) {
-            client.get(60, TimeUnit.SECONDS);
+            client.get(TestDeadline.SECONDS, TimeUnit.SECONDS);
         }
         ListenerCounters counters = listener.counters();
         assertThat(counters.open()).isEqualTo(4);
@@ -164,7 +165,7 @@ class TcpListenerIT {
                 assertThat(in.readInt()).isEqualTo(frame.length);
                 assertThat(in.readNBytes(frame.length)).isEqualTo(frame);
             }
-            writer.get(10, TimeUnit.SECONDS);
+            writer.get(TestDeadline.SECONDS, TimeUnit.SECONDS);
         } catch (Exception e) {
             throw new AssertionError(e);
         }
@@ -437,7 +438,7 @@ class TcpListenerIT {
             }
             in.skipNBytes(1016);
         }
-        writer.get(10, TimeUnit.SECONDS);
+        writer.get(TestDeadline.SECONDS, TimeUnit.SECONDS);
     }
 
     @Test
@@ -466,13 +467,13 @@ class TcpListenerIT {
                 throw new AssertionError(e);
             }
         });
-        PausingSession paused = session.get(10, TimeUnit.SECONDS);
+        PausingSession paused = session.get(TestDeadline.SECONDS, TimeUnit.SECONDS);
         long stalledAt = awaitStall(() -> listener.counters().bytesIn());
         assertThat(stalledAt).isLessThan(MEBIBYTE);
         assertThat(writer).isNotDone();
 
         paused.resumeEvery(100);
-        writer.get(30, TimeUnit.SECONDS);
+        writer.get(TestDeadline.SECONDS, TimeUnit.SECONDS);
         await().until(() -> paused.frames.get() == frames);
         assertThat(paused.inOrder.get()).isTrue();
     }
@@ -504,7 +505,7 @@ class TcpListenerIT {
         }
         stop.set(true);
         for (CompletableFuture<Void> flood : floods) {
-            flood.get(30, TimeUnit.SECONDS);
+            flood.get(TestDeadline.SECONDS, TimeUnit.SECONDS);
         }
     }
 
@@ -615,7 +616,7 @@ class TcpListenerIT {
         }));
         Socket socket = connect();
         send(socket, "QUIT\0\0\0\1x");
-        assertThat(reentered.get(10, TimeUnit.SECONDS)).isFalse();
+        assertThat(reentered.get(TestDeadline.SECONDS, TimeUnit.SECONDS)).isFalse();
         readToEnd(socket);
     }
 
@@ -627,11 +628,11 @@ class TcpListenerIT {
         Socket silent = connect();
         await().until(() -> listener.counters().open() == 2);
 
-        var stopped = listener.stop("going down", Duration.ofSeconds(30));
+        var stopped = listener.stop("going down", Duration.ofDays(1));
         assertThat(polite.getInputStream().readAllBytes()).isEqualTo("going down".getBytes(US_ASCII));
         polite.close();
         readToEnd(silent);
-        stopped.get(10, TimeUnit.SECONDS);
+        stopped.get(TestDeadline.SECONDS, TimeUnit.SECONDS);
         assertThatThrownBy(this::connect).isInstanceOf(IOException.class);
     }
 
@@ -644,7 +645,7 @@ class TcpListenerIT {
         Socket socket = connect();
         send(socket, "STAY");
         await().until(() -> listener.counters().bytesIn() == 4);
-        listener.stop("going down", Duration.ofMillis(50)).get(10, TimeUnit.SECONDS);
+        listener.stop("going down", Duration.ofMillis(50)).get(TestDeadline.SECONDS, TimeUnit.SECONDS);
         readToEnd(socket);
     }
 
@@ -659,7 +660,7 @@ class TcpListenerIT {
         int port = listener.address().getPort();
         InetAddress address = InetAddress.getLoopbackAddress();
         Socket socket = secure ? client.getSocketFactory().createSocket(address, port) : new Socket(address, port);
-        socket.setSoTimeout(30_000);
+        socket.setSoTimeout(TestDeadline.MILLIS);
         socket.setTcpNoDelay(true);
         sockets.add(socket);
         return socket;

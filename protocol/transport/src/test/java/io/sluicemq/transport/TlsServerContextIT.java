@@ -11,6 +11,7 @@ import io.sluicemq.api.auth.Authenticator;
 import io.sluicemq.base.TaskFailureHandler;
 import io.sluicemq.testkit.LogCapture;
 import io.sluicemq.testkit.TestCertificates;
+import io.sluicemq.testkit.TestDeadline;
 import java.io.DataInputStream;
 import java.io.IOException;
 import java.io.OutputStream;
@@ -71,7 +72,7 @@ class TlsServerContextIT {
             socket.close();
         }
         if (listener != null) {
-            listener.stop("the test is over", Duration.ofMillis(100)).get(10, TimeUnit.SECONDS);
+            listener.stop("the test is over", Duration.ofMillis(100)).get(TestDeadline.SECONDS, TimeUnit.SECONDS);
             assertThat(listener.counters().open()).isZero();
             assertThat(listener.counters().unauthenticated()).isZero();
         }
@@ -101,7 +102,7 @@ class TlsServerContextIT {
 
     private Socket plain() throws IOException {
         Socket socket = new Socket(InetAddress.getLoopbackAddress(), listener.address().getPort());
-        socket.setSoTimeout(30_000);
+        socket.setSoTimeout(TestDeadline.MILLIS);
         sockets.add(socket);
         return socket;
     }
@@ -109,7 +110,7 @@ class TlsServerContextIT {
     private SSLSocket connect(SSLContext client, String... versions) throws IOException {
         SSLSocket socket = (SSLSocket) client.getSocketFactory()
                 .createSocket(InetAddress.getLoopbackAddress(), listener.address().getPort());
-        socket.setSoTimeout(30_000);
+        socket.setSoTimeout(TestDeadline.MILLIS);
         if (versions.length > 0) {
             socket.setEnabledProtocols(versions);
         }

@@ -250,7 +250,7 @@ class ConfigReloadIT {
             process.signal("HUP");
             // The file is invalid, so the error is logged. The log is complete once the process exits.
             String problem = file + ":1:13: io-threads is 'none'";
-            await().atMost(Duration.ofSeconds(60)).until(() -> process.log().contains(problem));
+            await().until(() -> process.log().contains(problem));
 
             process.terminate();
             assertThat(process.exitCode()).isZero();

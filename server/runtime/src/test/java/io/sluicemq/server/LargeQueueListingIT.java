@@ -36,6 +36,7 @@ import io.sluicemq.protocol.amqp091.Amqp091MessageFormat;
 import io.sluicemq.store.JournalOptions;
 import io.sluicemq.store.ThreadWorkerScheduler;
 import io.sluicemq.store.disk.FileSystemDisk;
+import io.sluicemq.testkit.TestDeadline;
 import io.sluicemq.transport.NettyLoopGroup;
 import io.sluicemq.transport.SocketBudget;
 import io.sluicemq.transport.SocketIoBackend;
@@ -90,11 +91,11 @@ class LargeQueueListingIT {
         loop.execute(() -> engine.connect(
                 new SessionSpec("/", ANN.user(), "test", "test", "test", "", false, new NoOpSessionListener()), loop,
                 callback(declared, client -> declareNext(client, 0, declared))));
-        declared.get(60, TimeUnit.SECONDS);
+        declared.get(TestDeadline.SECONDS, TimeUnit.SECONDS);
         for (int i = 0; i < 5; i++) {
             operations.publish(ANN, "/", new AdminPublishRequest(
                     "", "q077777", false, null, null, null, Map.of(), Map.of(), new byte[10]))
-                    .get(10, TimeUnit.SECONDS);
+                    .get(TestDeadline.SECONDS, TimeUnit.SECONDS);
         }
         api = new HttpApi(counted(operations), server(), List.of(), List.of(),
                 new ManagementShares(new ResourceRegistry(), 32, 1 << 20), Duration.ofSeconds(30), null, false);

@@ -16,6 +16,7 @@ import io.sluicemq.metadata.config.LimitConfigKeys;
 import io.sluicemq.metadata.config.ServerConfigKeys;
 import io.sluicemq.testkit.FreePorts;
 import io.sluicemq.testkit.LogCapture;
+import io.sluicemq.testkit.TestDeadline;
 import io.sluicemq.transport.ListenerCounters;
 import java.io.IOException;
 import java.net.InetAddress;
@@ -109,7 +110,7 @@ class SluiceMQIT {
             CompletableFuture<String> closed = new CompletableFuture<>();
             channel.addShutdownListener(cause -> closed.complete(cause.getMessage()));
             channel.basicPublish("", "nowhere", null, new byte[1001]);
-            assertThat(closed.get(10, TimeUnit.SECONDS)).contains("reply-code=406");
+            assertThat(closed.get(TestDeadline.SECONDS, TimeUnit.SECONDS)).contains("reply-code=406");
         }
     }
 
@@ -120,7 +121,7 @@ class SluiceMQIT {
                 .limit(LimitConfigKeys.HANDSHAKE_TIMEOUT, Duration.ofMillis(200))
                 .start();
                 Socket silent = new Socket(InetAddress.getLoopbackAddress(), broker.amqpPort())) {
-            silent.setSoTimeout(10_000);
+            silent.setSoTimeout(TestDeadline.MILLIS);
 
             assertThat(silent.getInputStream().read()).isEqualTo(-1);
         }
@@ -268,7 +269,8 @@ class SluiceMQIT {
         broker.stop();
         broker.stop();
 
-        assertThat(goodbye.get(10, TimeUnit.SECONDS)).contains("reply-code=320").contains("the broker is stopping");
+        assertThat(goodbye.get(TestDeadline.SECONDS, TimeUnit.SECONDS)).contains("reply-code=320")
+                .contains("the broker is stopping");
         assertThatThrownBy(broker::counters)
                 .isInstanceOf(IllegalStateException.class)
                 .hasMessage("the broker has been stopped");
@@ -302,7 +304,7 @@ class SluiceMQIT {
             String queue = channel.queueDeclare().getQueue();
             channel.confirmSelect();
             channel.basicPublish("", queue, null, body.getBytes(StandardCharsets.UTF_8));
-            channel.waitForConfirmsOrDie(10_000);
+            channel.waitForConfirmsOrDie(TestDeadline.MILLIS);
             assertThat(channel.basicGet(queue, true).getBody()).asString(StandardCharsets.UTF_8).isEqualTo(body);
             channel.queueDelete(queue);
         }

@@ -9,6 +9,7 @@ import io.sluicemq.metadata.config.LimitConfigKeys;
 import io.sluicemq.metadata.config.ServerConfig;
 import io.sluicemq.metadata.config.format.ConfigException;
 import io.sluicemq.testkit.ChildJvm;
+import io.sluicemq.testkit.TestDeadline;
 import java.io.PrintWriter;
 import java.io.StringWriter;
 import java.net.InetAddress;
@@ -51,7 +52,7 @@ class StandaloneServerIT {
             long begun = System.nanoTime();
             process.terminate();
 
-            assertThat(goodbye.get(10, TimeUnit.SECONDS).getMessage())
+            assertThat(goodbye.get(TestDeadline.SECONDS, TimeUnit.SECONDS).getMessage())
                     .contains("reply-code=320")
                     .contains("the broker is stopping");
             assertThat(process.exitCode()).isZero();

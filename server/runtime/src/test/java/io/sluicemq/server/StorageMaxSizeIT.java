@@ -9,6 +9,7 @@ import com.rabbitmq.client.GetResponse;
 import com.rabbitmq.client.MessageProperties;
 import io.sluicemq.metadata.config.LimitConfigKeys;
 import io.sluicemq.metadata.config.StorageConfigKeys;
+import io.sluicemq.testkit.TestDeadline;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -49,7 +50,8 @@ class StorageMaxSizeIT {
             publisher.confirmSelect();
             CompletableFuture<Void> confirmed = publish(publisher);
 
-            assertThat(states.poll(30, TimeUnit.SECONDS)).containsAnyOf("share of the disk", "storage.max-size");
+            assertThat(states.poll(TestDeadline.SECONDS, TimeUnit.SECONDS)).containsAnyOf("share of the disk",
+                    "storage.max-size");
             assertThat(confirmed).isNotDone();
             Channel consumer = consuming.createChannel();
             int taken = 0;
@@ -63,8 +65,8 @@ class StorageMaxSizeIT {
                 }
             }
 
-            assertThat(confirmed).succeedsWithin(30, TimeUnit.SECONDS);
-            assertThat(states.poll(30, TimeUnit.SECONDS)).isEqualTo("unblocked");
+            assertThat(confirmed).succeedsWithin(TestDeadline.SECONDS, TimeUnit.SECONDS);
+            assertThat(states.poll(TestDeadline.SECONDS, TimeUnit.SECONDS)).isEqualTo("unblocked");
             // Records that free space may use one extra segment.
             assertThat(largest).isLessThanOrEqualTo(MAX_BYTES + (1 << 20));
         }
@@ -77,7 +79,7 @@ class StorageMaxSizeIT {
                 for (int i = 0; i < MESSAGES; i++) {
                     channel.basicPublish("", "q", MessageProperties.PERSISTENT_BASIC, new byte[10_000]);
                 }
-                channel.waitForConfirmsOrDie(60_000);
+                channel.waitForConfirmsOrDie(TestDeadline.MILLIS);
                 confirmed.complete(null);
             } catch (Exception e) {
                 confirmed.completeExceptionally(e);

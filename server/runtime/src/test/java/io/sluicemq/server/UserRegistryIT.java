@@ -17,6 +17,7 @@ import io.sluicemq.api.users.UserLimits;
 import io.sluicemq.api.users.UserView;
 import io.sluicemq.metadata.users.UserRegistry;
 import io.sluicemq.testkit.LogCapture;
+import io.sluicemq.testkit.TestDeadline;
 import io.sluicemq.testkit.ThreadLoop;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -73,7 +74,7 @@ class UserRegistryIT {
                 ("\0" + name + "\0" + password).getBytes(UTF_8),
                 Callback.of(step -> user.complete(Optional.of(((SaslStep.Success) step).user().name())),
                         _ -> user.complete(Optional.empty()))));
-        return user.orTimeout(60, TimeUnit.SECONDS).join();
+        return user.orTimeout(TestDeadline.SECONDS, TimeUnit.SECONDS).join();
     }
 
     @Test

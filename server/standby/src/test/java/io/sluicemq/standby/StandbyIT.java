@@ -28,6 +28,7 @@ import io.sluicemq.testkit.MetricsPortAssertions;
 import io.sluicemq.testkit.RunsElections;
 import io.sluicemq.testkit.TcpProxy;
 import io.sluicemq.testkit.TestCertificates;
+import io.sluicemq.testkit.TestDeadline;
 import java.io.IOException;
 import java.io.PrintWriter;
 import java.io.StringWriter;
@@ -38,7 +39,6 @@ import java.nio.channels.FileChannel;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
-import java.time.Duration;
 import java.util.List;
 import java.util.Map;
 import java.util.stream.Stream;
@@ -50,7 +50,6 @@ import org.junit.jupiter.params.provider.CsvSource;
 
 @RunsElections
 class StandbyIT {
-    private static final Duration TIMEOUT = Duration.ofSeconds(60);
     private static final String SOURCE = "standby source";
 
     private final PrintWriter out = new PrintWriter(System.out, true);
@@ -131,16 +130,16 @@ class StandbyIT {
             publish(x, 40);
             x.cluster().orElseThrow().transfer("y");
             awaitCopy(b);
-            await().atMost(TIMEOUT).ignoreExceptions().until(() -> publish(y, 0) == 40);
+            await().ignoreExceptions().until(() -> publish(y, 0) == 40);
             publish(y, 2, MessageProperties.BASIC);
             fence("y", true);
-            await().atMost(TIMEOUT).until(
+            await().until(
                     () -> AdminSocketClient.request(data("x"), "GET", "/health/ready", null).status() == 503);
             assertThat(promote("b", Consent.LOSSLESS)).isZero();
 
             // An operator's mistake: the old site serves again, and receives messages that the new one lacks.
-            await().atMost(TIMEOUT).ignoreExceptions().untilAsserted(() -> fence("y", false));
-            await().atMost(TIMEOUT).ignoreExceptions().until(() -> publish(y, 0) == 42);
+            await().ignoreExceptions().untilAsserted(() -> fence("y", false));
+            await().ignoreExceptions().until(() -> publish(y, 0) == 42);
             publish(y, 3);
         }
         configure("y", "standby: {port: %d, %s, sources: ['127.0.0.1:%d']}".formatted(ports[7], tls, ports[8]));
@@ -187,13 +186,14 @@ class StandbyIT {
         Files.move(data("a"), data("original"));
         try (InternalBroker _ = serve("a")) {
             try (StandbyProcess b = standby("b")) {
-                await().atMost(TIMEOUT).until(() -> b.standby().problems().toString().contains("wrong source"));
+                await().until(() -> b.standby().problems().toString().contains("wrong source"));
             }
             assertThat(data("b").resolve("standby/state")).hasBinaryContent(state);
             assertThat(segment).hasBinaryContent(records);
             assertThat(promote("b", Consent.ACCEPT_LOSS)).isZero();
             try (StandbyProcess b = standby("b")) { // the directory is now a broker's
-                assertThat(b.standby().failure()).succeedsWithin(TIMEOUT).asString().startsWith("wrong source");
+                assertThat(b.standby().failure()).succeedsWithin(TestDeadline.DURATION).asString()
+                        .startsWith("wrong source");
                 assertThat(promote("b", Consent.ACCEPT_LOSS)).isEqualTo(1);
             }
         }
@@ -213,7 +213,7 @@ class StandbyIT {
             fence("a", true);
             assertThat(AdminSocketClient.request(data("a"), "POST", "/api/reload", ApiJson.object()).reason())
                     .contains("fenced");
-            await().atMost(TIMEOUT)
+            await()
                     .until(() -> b.standby().status().filter(StandbyReplicator.Status::isFinal).isPresent());
         }
         try (InternalBroker _ = serve("a")) {
@@ -259,7 +259,7 @@ class StandbyIT {
                 path.partition(true, true);
                 consumer.confirmSelect();
                 consumer.basicPublish("", "replies", MessageProperties.BASIC, new byte[1]);
-                consumer.waitForConfirmsOrDie(TIMEOUT.toMillis());
+                consumer.waitForConfirmsOrDie(TestDeadline.MILLIS);
                 fence("a", true);
                 PrintWriter healing = new PrintWriter(System.out) {
                     @Override
@@ -332,14 +332,14 @@ class StandbyIT {
         configurePair("shards: {name: s, secret: the secret of the shards,"
                 + " members: [{name: s, urls: ['amqp://127.0.0.1:1']}]}");
         try (InternalBroker a = serve("a"); StandbyProcess b = standby("b")) {
-            await().atMost(TIMEOUT).ignoreExceptions().until(() -> publish(a, 0) == 0);
+            await().ignoreExceptions().until(() -> publish(a, 0) == 0);
             publish(a, 2);
             awaitCopy(b);
             fence("a", true);
             assertThat(promote("b", Consent.LOSSLESS)).isZero();
         }
         try (InternalBroker b = serve("b")) {
-            await().atMost(TIMEOUT).ignoreExceptions().until(() -> publish(b, 0) == 2);
+            await().ignoreExceptions().until(() -> publish(b, 0) == 2);
         }
     }
 
@@ -347,7 +347,7 @@ class StandbyIT {
     @Tag("full")
     void shouldServeAHostileCallerNothingButTheCopy() throws Exception {
         int port = configurePair("");
-        try (InternalBroker a = serve("a"); NodeNetwork caller = new NodeNetwork("hostile", TIMEOUT)) {
+        try (InternalBroker a = serve("a"); NodeNetwork caller = new NodeNetwork("hostile", TestDeadline.DURATION)) {
             publish(a, 1);
             caller.configure(new NodeNetwork.Settings(
                     Map.of(SOURCE, new NodeNetwork.Route("127.0.0.1", 0, port)), null, null));
@@ -449,7 +449,7 @@ class StandbyIT {
 
     private static void awaitCopy(StandbyProcess process) {
         long now = System.currentTimeMillis();
-        await().atMost(TIMEOUT)
+        await()
                 .until(() -> process.standby().status().filter(each -> each.recoveryPointMillis() > now).isPresent());
         process.standby().copyNow().join();
     }
@@ -469,7 +469,7 @@ class StandbyIT {
             channel.basicPublish("later", "reminders",
                     MessageProperties.PERSISTENT_BASIC.builder().headers(Map.of("x-delay", 3_600_000)).build(),
                     new byte[1]);
-            channel.waitForConfirmsOrDie(TIMEOUT.toMillis());
+            channel.waitForConfirmsOrDie(TestDeadline.MILLIS);
         }
     }
 
@@ -487,7 +487,7 @@ class StandbyIT {
                 channel.basicPublish("", "orders", properties,
                         "x".repeat(30_000).getBytes(UTF_8));
             }
-            channel.waitForConfirmsOrDie(TIMEOUT.toMillis());
+            channel.waitForConfirmsOrDie(TestDeadline.MILLIS);
             return channel.queueDeclarePassive("orders").getMessageCount();
         }
     }

@@ -4,13 +4,11 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
-import org.junit.jupiter.api.Timeout;
 
 @Tag("full")
 class LiveHeapProbeTest {
 
     @Test
-    @Timeout(90)
     void shouldMeasureHeapOfAnotherJvm() throws Exception {
         try (ProcessSandbox sandbox = new ProcessSandbox()) {
             BenchmarkTarget.Instance relay = new TcpRelayTarget().start(sandbox, BenchmarkScenario.TRANSIENT_1X1);

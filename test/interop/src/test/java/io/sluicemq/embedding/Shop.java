@@ -2,6 +2,7 @@ package io.sluicemq.embedding;
 
 import com.rabbitmq.client.ConnectionFactory;
 import com.rabbitmq.client.MessageProperties;
+import io.sluicemq.testkit.TestDeadline;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 
@@ -22,7 +23,7 @@ final class Shop {
             channel.confirmSelect();
             channel.basicPublish(
                     "", "orders", MessageProperties.PERSISTENT_TEXT_PLAIN, item.getBytes(StandardCharsets.UTF_8));
-            channel.waitForConfirmsOrDie(10_000);
+            channel.waitForConfirmsOrDie(TestDeadline.MILLIS);
         }
     }
 

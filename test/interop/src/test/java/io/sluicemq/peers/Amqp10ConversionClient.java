@@ -13,6 +13,7 @@ import static io.sluicemq.peers.ConversionSample.header;
 import static io.sluicemq.peers.ConversionSample.named;
 import static io.sluicemq.peers.ConversionSample.timeToLive;
 
+import io.sluicemq.testkit.TestDeadline;
 import java.time.Instant;
 import java.util.Collections;
 import java.util.Date;
@@ -52,7 +53,7 @@ final class Amqp10ConversionClient extends ConversionClient {
     Amqp10ConversionClient(int port, String source, String target) throws Exception {
         super("AMQP 1.0");
         var connection = client.connect("127.0.0.1", port,
-                new ConnectionOptions().user(USER).password(USER).openTimeout(TIMEOUT_MILLIS));
+                new ConnectionOptions().user(USER).password(USER).openTimeout(TestDeadline.MILLIS));
         ReceiverOptions receiving = new ReceiverOptions().creditWindow(1000);
         receiving.sourceOptions().capabilities("queue");
         receiver = connection.openReceiver(source, receiving).openFuture().get();
@@ -130,7 +131,7 @@ final class Amqp10ConversionClient extends ConversionClient {
 
     @Override
     Received receive() throws Exception {
-        var delivery = receiver.receive(TIMEOUT_MILLIS, TimeUnit.MILLISECONDS);
+        var delivery = receiver.receive(TestDeadline.MILLIS, TimeUnit.MILLISECONDS);
         if (delivery == null) {
             return null;
         }

@@ -5,6 +5,7 @@ import static org.awaitility.Awaitility.await;
 
 import io.sluicemq.server.InternalBroker;
 import io.sluicemq.testkit.TcpProxy;
+import io.sluicemq.testkit.TestDeadline;
 import jakarta.jms.JMSConsumer;
 import jakarta.jms.JMSContext;
 import jakarta.jms.JMSException;
@@ -59,7 +60,7 @@ class ArtemisCoreBridgeIT {
                 proxy.reset();
 
                 // The bridge sends the unconfirmed messages again first, so a duplicate would precede this one.
-                await().atMost(BridgedBroker.TIMEOUT)
+                await()
                         .until(() -> artemis.getActiveMQServer().locateQueue("out").getMessageCount() == 0);
                 transfer(core, consumer, "last");
             } finally {
@@ -72,7 +73,7 @@ class ArtemisCoreBridgeIT {
     private static void transfer(JMSContext source, JMSConsumer consumer, String text) throws JMSException {
         source.createProducer().setProperty("n", text.length()).setJMSType("order").send(source.createQueue("out"),
                 text);
-        Message message = consumer.receive(BridgedBroker.TIMEOUT.toMillis());
+        Message message = consumer.receive(TestDeadline.MILLIS);
         assertThat(message).isInstanceOf(TextMessage.class);
         assertThat(message.getIntProperty("n")).isEqualTo(text.length());
         assertThat(message.getBody(String.class)).isEqualTo(text);

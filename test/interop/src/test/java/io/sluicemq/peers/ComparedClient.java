@@ -7,6 +7,7 @@ import io.sluicemq.interop.qpid.QpidClient;
 import io.sluicemq.peers.JmsProgram.Mode;
 import io.sluicemq.peers.JmsProgram.Target;
 import io.sluicemq.peers.JmsProgram.Trait;
+import io.sluicemq.testkit.TestDeadline;
 import jakarta.jms.Connection;
 import jakarta.jms.JMSException;
 import jakarta.jms.MessageConsumer;
@@ -93,7 +94,7 @@ enum ComparedClient {
         Connection connection = switch (this) {
             case CORE -> {
                 var factory = new org.apache.activemq.artemis.jms.client.ActiveMQXAConnectionFactory(
-                        "tcp" + address + "?callTimeout=120000" + query);
+                        "tcp" + address + "?callTimeout=" + TestDeadline.MILLIS + query);
                 yield xa ? factory.createXAConnection(USER, USER) : factory.createConnection(USER, USER);
             }
             case AMQP10 -> new JmsConnectionFactory("amqp" + address + "?amqp.saslMechanisms=PLAIN" + query)

@@ -8,6 +8,7 @@ import static io.sluicemq.peers.ConversionSample.header;
 import static io.sluicemq.peers.ConversionSample.named;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
+import io.sluicemq.testkit.TestDeadline;
 import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
@@ -21,7 +22,6 @@ abstract class ConversionClient {
 
     static final String TOPIC = "matrix";
     static final String USER = "guest";
-    static final long TIMEOUT_MILLIS = BridgedBroker.TIMEOUT.toMillis();
 
     /** The body of a message, and its fields that are set. */
     record Received(String body, Map<String, Object> fields) {
@@ -62,7 +62,7 @@ abstract class ConversionClient {
 
     /** Returns the next message, or null after the timeout. */
     Received receive() throws Exception {
-        return inbox.poll(TIMEOUT_MILLIS, TimeUnit.MILLISECONDS);
+        return inbox.poll(TestDeadline.MILLIS, TimeUnit.MILLISECONDS);
     }
 
     final List<ConversionSample> samples() {

@@ -9,6 +9,7 @@ import static io.sluicemq.peers.ConversionSample.field;
 import static io.sluicemq.peers.ConversionSample.header;
 import static io.sluicemq.peers.ConversionSample.named;
 
+import io.sluicemq.testkit.TestDeadline;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -70,7 +71,7 @@ final class CoreConversionClient extends ConversionClient {
 
     @Override
     Received receive() throws Exception {
-        ClientMessage in = consumer.receive(TIMEOUT_MILLIS);
+        ClientMessage in = consumer.receive(TestDeadline.MILLIS);
         if (in == null) {
             return null;
         }

@@ -10,6 +10,7 @@ import io.sluicemq.broker.settings.compatibility.CompatibilityEntry;
 import io.sluicemq.broker.settings.compatibility.CompatibilityTable;
 import io.sluicemq.server.InternalBroker;
 import io.sluicemq.testkit.Checkout;
+import io.sluicemq.testkit.TestDeadline;
 import jakarta.jms.Connection;
 import jakarta.jms.Session;
 import java.io.IOException;
@@ -44,7 +45,6 @@ import org.junit.jupiter.api.io.TempDir;
 class HarmlessConventionsIT {
 
     private static final List<String> BODIES = List.of("first", "second", "third");
-    private static final long TIMEOUT_MILLIS = BridgedBroker.TIMEOUT.toMillis();
 
     /** Artemis does route by these, so they are harmless only as long as the nodes that send them cannot connect. */
     private static final Set<String> CLUSTER_HEADERS =
@@ -181,7 +181,7 @@ class HarmlessConventionsIT {
             channel.basicConsume(queue, false, consumer,
                     (_, delivery) -> received.add(new String(delivery.getBody(), UTF_8)), _ -> {});
             for (String body : BODIES) {
-                assertThat(received.poll(TIMEOUT_MILLIS, TimeUnit.MILLISECONDS)).isEqualTo(body);
+                assertThat(received.poll(TestDeadline.MILLIS, TimeUnit.MILLISECONDS)).isEqualTo(body);
             }
         }
     }
@@ -199,7 +199,7 @@ class HarmlessConventionsIT {
             }
             var consumer = session.createConsumer(session.createQueue(queue));
             for (String body : BODIES) {
-                assertThat(consumer.receive(TIMEOUT_MILLIS).getBody(String.class)).isEqualTo(body);
+                assertThat(consumer.receive(TestDeadline.MILLIS).getBody(String.class)).isEqualTo(body);
             }
         }
     }

@@ -3,6 +3,7 @@ package io.sluicemq.peers;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import io.sluicemq.harness.EmbeddedBroker;
+import io.sluicemq.testkit.TestDeadline;
 import java.io.IOException;
 import java.net.URI;
 import java.net.http.HttpClient;
@@ -11,7 +12,6 @@ import java.net.http.HttpResponse;
 import java.nio.ByteBuffer;
 import java.security.MessageDigest;
 import java.security.NoSuchAlgorithmException;
-import java.time.Duration;
 import java.util.Base64;
 import java.util.List;
 import java.util.Map;
@@ -77,7 +77,7 @@ record ManagedBroker(int port, Supplier<String> management, String hashingAlgori
     HttpResponse<String> send(String method, String path, Map<String, Object> body)
             throws IOException, InterruptedException {
         return HTTP.send(HttpRequest.newBuilder(URI.create(management.get()).resolve("/api/" + path))
-                .timeout(Duration.ofMinutes(1)).header("Content-Type", "application/json")
+                .timeout(TestDeadline.DURATION).header("Content-Type", "application/json")
                 .header("Authorization", "Basic " + Base64.getEncoder().encodeToString("guest:guest".getBytes(UTF_8)))
                 .method(method, method.equals("PUT")
                         ? HttpRequest.BodyPublishers.ofString(JsonMapper.shared().writeValueAsString(body))

@@ -4,15 +4,13 @@ import static org.awaitility.Awaitility.await;
 
 import io.sluicemq.harness.RawMqttClient;
 import io.sluicemq.testkit.FreePorts;
+import io.sluicemq.testkit.TestDeadline;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.time.Duration;
 
 /** A Mosquitto process without persistence. */
 final class MosquittoPeer implements AutoCloseable {
-
-    private static final Duration TIMEOUT = Duration.ofMinutes(1);
 
     final int port = FreePorts.next();
     private final Path config = Files.createTempFile("sluicemq-mosquitto", ".conf");
@@ -35,7 +33,7 @@ final class MosquittoPeer implements AutoCloseable {
         process = new ProcessBuilder(CondaPackage.MOSQUITTO.defaultPrefix().resolve("sbin/mosquitto").toString(), "-c",
                 config.toString()).inheritIO().start();
         try {
-            await().atMost(TIMEOUT).ignoreExceptionsInstanceOf(IOException.class)
+            await().atMost(TestDeadline.DURATION).ignoreExceptionsInstanceOf(IOException.class)
                     .untilAsserted(() -> receiveFrom(remotePort == 0 ? port : remotePort));
         } catch (RuntimeException e) {
             close();
@@ -44,8 +42,8 @@ final class MosquittoPeer implements AutoCloseable {
     }
 
     private void receiveFrom(int sourcePort) throws IOException {
-        try (RawMqttClient publisher = new RawMqttClient(sourcePort, 4, TIMEOUT);
-                RawMqttClient subscriber = new RawMqttClient(port, 4, TIMEOUT)) {
+        try (RawMqttClient publisher = new RawMqttClient(sourcePort, 4, TestDeadline.DURATION);
+                RawMqttClient subscriber = new RawMqttClient(port, 4, TestDeadline.DURATION)) {
             publisher.connect("", true, "", null, "guest", "guest");
             publisher.send(MqttProgramRun.ROOT + "/ready", 3, "ready");
             subscriber.connect("", true, "", null, "guest", "guest");

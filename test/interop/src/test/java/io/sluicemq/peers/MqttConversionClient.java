@@ -8,6 +8,7 @@ import static io.sluicemq.peers.ConversionSample.fields;
 import static io.sluicemq.peers.ConversionSample.named;
 import static io.sluicemq.peers.ConversionSample.timeToLive;
 
+import io.sluicemq.testkit.TestDeadline;
 import java.util.List;
 import org.eclipse.paho.mqttv5.client.IMqttMessageListener;
 import org.eclipse.paho.mqttv5.client.MqttAsyncClient;
@@ -28,12 +29,12 @@ final class MqttConversionClient extends ConversionClient {
         super("MQTT 5");
         client = new MqttAsyncClient("tcp://127.0.0.1:" + port, "matrix", new MemoryPersistence());
         client.connect(new MqttConnectionOptionsBuilder().username(USER).password(bytes(USER)).build())
-                .waitForCompletion(TIMEOUT_MILLIS);
+                .waitForCompletion(TestDeadline.MILLIS);
         MqttProperties properties = new MqttProperties();
         properties.setSubscriptionIdentifiers(List.of(0)); // Paho fails without an element
         IMqttMessageListener listener = (_, message) -> inbox.add(read(message));
         client.subscribe(new MqttSubscription(TOPIC, 1), null, null, listener, properties)
-                .waitForCompletion(TIMEOUT_MILLIS);
+                .waitForCompletion(TestDeadline.MILLIS);
     }
 
     @Override
@@ -59,7 +60,7 @@ final class MqttConversionClient extends ConversionClient {
             case "Message Expiry Interval" -> out.setMessageExpiryInterval((Long) value);
             default -> out.setUserProperties(List.of(new UserProperty(withoutPrefix(name), (String) value)));
         }
-        client.publish(TOPIC, message).waitForCompletion(TIMEOUT_MILLIS);
+        client.publish(TOPIC, message).waitForCompletion(TestDeadline.MILLIS);
     }
 
     private static Received read(MqttMessage message) {
@@ -76,7 +77,7 @@ final class MqttConversionClient extends ConversionClient {
 
     @Override
     void close() throws MqttException {
-        client.disconnect().waitForCompletion(TIMEOUT_MILLIS);
+        client.disconnect().waitForCompletion(TestDeadline.MILLIS);
         client.close(true);
     }
 }

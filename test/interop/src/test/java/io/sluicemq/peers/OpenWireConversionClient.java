@@ -9,6 +9,7 @@ import static io.sluicemq.peers.ConversionSample.field;
 import static io.sluicemq.peers.ConversionSample.fields;
 import static io.sluicemq.peers.ConversionSample.header;
 
+import io.sluicemq.testkit.TestDeadline;
 import jakarta.jms.JMSException;
 import jakarta.jms.MessageConsumer;
 import jakarta.jms.Session;
@@ -82,7 +83,7 @@ final class OpenWireConversionClient extends ConversionClient {
 
     @Override
     Received receive() throws Exception {
-        if (!(consumer.receive(TIMEOUT_MILLIS) instanceof ActiveMQMessage in)) {
+        if (!(consumer.receive(TestDeadline.MILLIS) instanceof ActiveMQMessage in)) {
             return null;
         }
         return new Received(in instanceof TextMessage text ? bytes(text.getText()) : in.getBody(byte[].class))

@@ -9,6 +9,7 @@ import static io.sluicemq.peers.ConversionSample.fields;
 import static io.sluicemq.peers.ConversionSample.timeToLive;
 
 import io.sluicemq.harness.StompClient;
+import io.sluicemq.testkit.TestDeadline;
 import java.io.IOException;
 import java.util.List;
 
@@ -19,7 +20,7 @@ final class StompConversionClient extends ConversionClient {
 
     StompConversionClient(int port, String queue) throws IOException {
         super("STOMP");
-        client = new StompClient(port, BridgedBroker.TIMEOUT, "login", USER, "passcode", USER);
+        client = new StompClient(port, TestDeadline.DURATION, "login", USER, "passcode", USER);
         client.subscribe("s", "/queue/" + queue);
     }
 

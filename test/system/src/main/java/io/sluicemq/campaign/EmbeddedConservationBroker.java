@@ -7,6 +7,7 @@ import io.sluicemq.broker.observe.metrics.BrokerCounters;
 import io.sluicemq.metadata.config.format.ConfigException;
 import io.sluicemq.server.InternalBroker;
 import io.sluicemq.testkit.FileTrees;
+import io.sluicemq.testkit.TestDeadline;
 import io.sluicemq.testkit.conservation.ConservationBroker;
 import java.io.IOException;
 import java.net.InetAddress;
@@ -20,7 +21,6 @@ import java.nio.ByteBuffer;
 import java.nio.channels.SocketChannel;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.time.Duration;
 import java.util.Base64;
 import java.util.List;
 import java.util.Set;
@@ -34,7 +34,6 @@ import tools.jackson.databind.json.JsonMapper;
 /** A real broker that clients reach over sockets, and an operator through its configuration file and HTTP API. */
 final class EmbeddedConservationBroker implements ConservationBroker, AutoCloseable {
 
-    private static final Duration TIMEOUT = Duration.ofSeconds(30);
     private static final String CONFIGURATION = """
             users:
               - {name: ann, password: secret, role: administrator}
@@ -74,7 +73,7 @@ final class EmbeddedConservationBroker implements ConservationBroker, AutoClosea
         HttpRequest request = HttpRequest.newBuilder(URI.create(broker.httpUri().orElseThrow()).resolve("/api/" + path))
                 .header("Authorization",
                         "Basic " + Base64.getEncoder().encodeToString("ann:secret".getBytes(ISO_8859_1)))
-                .header("Content-Type", "application/json").timeout(TIMEOUT)
+                .header("Content-Type", "application/json").timeout(TestDeadline.DURATION)
                 .method(method, HttpRequest.BodyPublishers.ofString(json.replace('\'', '"'))).build();
         return http.sendAsync(request, HttpResponse.BodyHandlers.ofString()).thenApply(response -> {
             if (response.statusCode() >= 300) {
@@ -134,7 +133,7 @@ final class EmbeddedConservationBroker implements ConservationBroker, AutoClosea
     @Override
     public boolean await(BooleanSupplier condition) {
         for (long start = System.nanoTime(); !condition.getAsBoolean(); LockSupport.parkNanos(2_000_000)) {
-            if (System.nanoTime() - start > TIMEOUT.toNanos()) {
+            if (System.nanoTime() - start > TestDeadline.NANOS) {
                 return false;
             }
         }

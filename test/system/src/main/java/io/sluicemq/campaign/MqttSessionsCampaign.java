@@ -8,9 +8,9 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import io.sluicemq.harness.BrokerProcess;
 import io.sluicemq.harness.RawMqttClient;
 import io.sluicemq.harness.RawMqttClient.Packet;
+import io.sluicemq.testkit.TestDeadline;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
-import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.Callable;
@@ -29,7 +29,6 @@ import picocli.CommandLine.Option;
 public final class MqttSessionsCampaign implements Callable<Integer> {
     private static final int BATCH = 100;
     private static final int RECEIVERS = 8;
-    private static final Duration TIMEOUT = Duration.ofSeconds(60);
 
     @Option(names = "--sessions", defaultValue = "10000", description = "Sessions (default: ${DEFAULT-VALUE}).")
     private int sessions;
@@ -73,7 +72,7 @@ public final class MqttSessionsCampaign implements Callable<Integer> {
         while (clients.size() < sessions) {
             int first = clients.size();
             for (int i = first; i < Math.min(sessions, first + BATCH); i++) {
-                clients.add(new RawMqttClient(broker.port(), 4, TIMEOUT));
+                clients.add(new RawMqttClient(broker.port(), 4, TestDeadline.DURATION));
                 clients.get(i).writeConnect("device-" + i, false, "", null, "guest", "guest");
                 if (!resumed) {
                     clients.get(i).writeSubscribe("devices/" + i + "/#", 1, "");
@@ -88,7 +87,7 @@ public final class MqttSessionsCampaign implements Callable<Integer> {
             }
         }
         long connectMillis = TimeUnit.NANOSECONDS.toMillis(System.nanoTime() - start);
-        try (RawMqttClient publisher = new RawMqttClient(broker.port(), 4, TIMEOUT)) {
+        try (RawMqttClient publisher = new RawMqttClient(broker.port(), 4, TestDeadline.DURATION)) {
             publisher.connect("", true, "", null, "guest", "guest");
             for (int i = 0; i < sessions; i++) {
                 publisher.publish("devices/" + i + "/command", 2, 1 + i % 0xFFFF, "",
@@ -120,7 +119,7 @@ public final class MqttSessionsCampaign implements Callable<Integer> {
             }
         });
         long start = System.nanoTime();
-        try (RawMqttClient publisher = new RawMqttClient(broker.port(), 4, TIMEOUT)) {
+        try (RawMqttClient publisher = new RawMqttClient(broker.port(), 4, TestDeadline.DURATION)) {
             publisher.connect("", true, "", null, "guest", "guest");
             for (int i = 0; i < backlog + BATCH; i++) {
                 if (i >= BATCH) {
@@ -167,7 +166,7 @@ public final class MqttSessionsCampaign implements Callable<Integer> {
         ExecutorService executor = Executors.newFixedThreadPool(threads);
         try {
             List<Future<Integer>> results = IntStream.range(0, count).mapToObj(i -> executor.submit(() -> {
-                try (RawMqttClient client = new RawMqttClient(broker.port(), 4, TIMEOUT)) {
+                try (RawMqttClient client = new RawMqttClient(broker.port(), 4, TestDeadline.DURATION)) {
                     client.connect("device-" + i, false, "", null, "guest", "guest");
                     action.run(client);
                     client.disconnect();

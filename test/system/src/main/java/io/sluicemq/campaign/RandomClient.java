@@ -11,6 +11,8 @@ import com.rabbitmq.client.GetResponse;
 import com.rabbitmq.client.ShutdownSignalException;
 import com.rabbitmq.client.SocketConfigurators;
 import io.sluicemq.harness.BrokerUnderTest;
+import io.sluicemq.testkit.ShortWait;
+import io.sluicemq.testkit.TestDeadline;
 import java.io.IOException;
 import java.net.Socket;
 import java.util.ArrayList;
@@ -40,7 +42,6 @@ final class RandomClient {
     private static final Set<String> CONDITIONAL_DELETES = Set.of("40.20", "50.40");
 
     private static final int CHANNELS = 4;
-    private static final int TIMEOUT_MILLIS = 20_000;
     private static final byte[][] BODIES =
             {new byte[0], new byte[10], new byte[1_000], new byte[4_096], new byte[140_000]};
 
@@ -105,7 +106,7 @@ final class RandomClient {
                 }
                 channels.removeIf(state -> !state.channel.isOpen());
             } catch (TimeoutException | InterruptedException e) {
-                results.fault(name + ": no response in " + TIMEOUT_MILLIS + " ms: " + e);
+                results.fault(name + ": no response in " + TestDeadline.MILLIS + " ms: " + e);
                 return;
             }
         }
@@ -160,10 +161,10 @@ final class RandomClient {
         factory.setPassword(broker.password());
         factory.setVirtualHost(broker.virtualHost());
         factory.setAutomaticRecoveryEnabled(false);
-        factory.setChannelRpcTimeout(TIMEOUT_MILLIS);
-        factory.setConnectionTimeout(TIMEOUT_MILLIS);
-        factory.setHandshakeTimeout(TIMEOUT_MILLIS);
-        factory.setShutdownTimeout(TIMEOUT_MILLIS);
+        factory.setChannelRpcTimeout(TestDeadline.MILLIS);
+        factory.setConnectionTimeout(TestDeadline.MILLIS);
+        factory.setHandshakeTimeout(TestDeadline.MILLIS);
+        factory.setShutdownTimeout(ShortWait.millis(20_000));
         factory.setExceptionHandler(new SilentExceptionHandler());
         factory.setSocketConfigurator(SocketConfigurators.defaultConfigurator().andThen(opened -> socket = opened));
         AtomicBoolean expected = new AtomicBoolean();
@@ -272,7 +273,7 @@ final class RandomClient {
             case CONFIRM -> {
                 state.channel.exchangeDeclarePassive("amq.direct");
                 results.count(
-                        state.channel.waitForConfirms(TIMEOUT_MILLIS) ? "confirmed" : "confirmed, some refused");
+                        state.channel.waitForConfirms(TestDeadline.MILLIS) ? "confirmed" : "confirmed, some refused");
                 recordSettlements(state);
             }
             case TRANSACTION -> {

@@ -8,6 +8,7 @@ import com.rabbitmq.client.ShutdownSignalException;
 import io.sluicemq.harness.BrokerResourceCounts;
 import io.sluicemq.harness.BrokerUnderTest;
 import io.sluicemq.harness.EmbeddedBroker;
+import io.sluicemq.testkit.TestDeadline;
 import io.sluicemq.testkit.conservation.ConservationWorkload;
 import java.io.IOException;
 import java.io.PrintStream;
@@ -36,7 +37,6 @@ import picocli.CommandLine.Option;
         footer = {"", "Exit codes: 0 passed, 1 failed, 2 usage error."})
 public final class RandomOperationsCampaign implements Callable<Integer> {
 
-    private static final long DRAIN_TIMEOUT_NANOS = TimeUnit.SECONDS.toNanos(30);
     private static final long PAUSE_NANOS = TimeUnit.MILLISECONDS.toNanos(20);
     private static final int CONSERVATION_STEPS = 300;
 
@@ -158,13 +158,13 @@ public final class RandomOperationsCampaign implements Callable<Integer> {
                     requireNotFound(e);
                 }
             }
-            long end = System.nanoTime() + DRAIN_TIMEOUT_NANOS;
+            long end = System.nanoTime() + TestDeadline.NANOS;
             // a dead-lettered message may be in flight between queues, so require several empty rounds
             for (int quiet = 0; quiet < 10; LockSupport.parkNanos(PAUSE_NANOS)) {
                 quiet = drain(connection, existing) == 0 ? quiet + 1 : 0;
                 if (System.nanoTime() > end) {
                     results.fault(
-                            "queues not empty after " + TimeUnit.NANOSECONDS.toSeconds(DRAIN_TIMEOUT_NANOS) + " s");
+                            "queues not empty after " + TestDeadline.SECONDS + " s");
                     break;
                 }
             }
@@ -215,7 +215,7 @@ public final class RandomOperationsCampaign implements Callable<Integer> {
 
     /** Checks the counters and the log, which only an embedded broker exposes. */
     private void inspect(EmbeddedBroker broker) {
-        long end = System.nanoTime() + TimeUnit.SECONDS.toNanos(10);
+        long end = System.nanoTime() + TestDeadline.NANOS;
         BrokerResourceCounts left = BrokerResourceCounts.of(broker.counters());
         while (!left.equals(BrokerResourceCounts.NONE) && System.nanoTime() < end) {
             LockSupport.parkNanos(PAUSE_NANOS);

@@ -7,6 +7,7 @@ import io.sluicemq.harness.BrokerJvm;
 import io.sluicemq.harness.BrokerProcess;
 import io.sluicemq.testkit.ChildJvm;
 import io.sluicemq.testkit.FileTrees;
+import io.sluicemq.testkit.TestDeadline;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.PrintStream;
@@ -269,8 +270,9 @@ public final class CrashCampaign implements Callable<Integer> {
                 CrashWorkload.start(round > rounds ? List.of() : clients, broker.port(), new Random(random.nextLong()),
                         findings);
         if (round <= rounds) {
-            if (quick && !(confirmed.await(1, TimeUnit.MINUTES) && committed.await(1, TimeUnit.MINUTES))) {
-                findings.fault("no publish was confirmed, or no transaction committed, within a minute");
+            if (quick && !(confirmed.await(TestDeadline.SECONDS, TimeUnit.SECONDS)
+                    && committed.await(TestDeadline.SECONDS, TimeUnit.SECONDS))) {
+                findings.fault("no publish was confirmed, or no transaction committed, before the deadline");
             }
             load.runFor(millis);
         }

@@ -2,6 +2,7 @@ package io.sluicemq.crash;
 
 import com.rabbitmq.client.Connection;
 import com.rabbitmq.client.ShutdownSignalException;
+import io.sluicemq.testkit.TestDeadline;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;
@@ -13,8 +14,6 @@ import java.util.concurrent.atomic.AtomicBoolean;
 
 /** Runs the clients, one thread each, until the broker stops. A client that fails earlier is a fault. */
 final class CrashWorkload {
-
-    private static final long JOIN_MILLIS = 60_000;
 
     private final List<Thread> threads = new ArrayList<>();
     private final AtomicBoolean ending = new AtomicBoolean();
@@ -75,7 +74,7 @@ final class CrashWorkload {
     /** Waits for the clients after the broker has exited. */
     void join() throws InterruptedException {
         for (Thread thread : threads) {
-            thread.join(JOIN_MILLIS);
+            thread.join(TestDeadline.MILLIS);
             if (thread.isAlive()) {
                 findings.fault(thread.getName() + " is still running after the broker exited: "
                         + List.of(thread.getStackTrace()));

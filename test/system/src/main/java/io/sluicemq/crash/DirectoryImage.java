@@ -1,6 +1,7 @@
 package io.sluicemq.crash;
 
 import io.sluicemq.testkit.FileTrees;
+import io.sluicemq.testkit.TestDeadline;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
@@ -14,7 +15,6 @@ import java.util.List;
 import java.util.Map;
 import java.util.NavigableMap;
 import java.util.TreeMap;
-import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import java.util.stream.Stream;
 import java.util.zip.CRC32C;
@@ -64,7 +64,7 @@ record DirectoryImage(NavigableMap<String, byte[]> files) {
 
     /** Waits until a running broker has written its idle marker, and returns what {@code kill -9} would leave. */
     static DirectoryImage readWhenIdle(Path data) throws IOException, InterruptedException, TimeoutException {
-        long deadline = System.nanoTime() + TimeUnit.MILLISECONDS.toNanos(InProcessBroker.TIMEOUT_MILLIS);
+        long deadline = System.nanoTime() + TestDeadline.NANOS;
         while (System.nanoTime() - deadline < 0) {
             DirectoryImage image = read(data);
             if (image.hasSameContent(read(data)) && image.records().getLast().type() == MARK) {

@@ -6,19 +6,18 @@ import io.sluicemq.api.admin.Counter;
 import io.sluicemq.metadata.config.StorageConfigKeys;
 import io.sluicemq.server.InternalBroker;
 import io.sluicemq.server.InternalBrokerBuilder;
+import io.sluicemq.testkit.TestDeadline;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
-import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 
 /** An embedded broker with 1 MiB segments and one client connection. */
 final class InProcessBroker implements AutoCloseable {
 
-    static final int TIMEOUT_MILLIS = 30_000;
     private static final int MAX_ABORTED_DELIVERIES = 20;
 
     final InternalBroker broker;
@@ -63,7 +62,7 @@ final class InProcessBroker implements AutoCloseable {
     }
 
     void awaitConfirms() throws IOException, InterruptedException, TimeoutException {
-        channel.waitForConfirmsOrDie(TIMEOUT_MILLIS);
+        channel.waitForConfirmsOrDie(TestDeadline.MILLIS);
     }
 
     /**
@@ -81,7 +80,7 @@ final class InProcessBroker implements AutoCloseable {
                     return ids;
                 }
             } finally {
-                consumer.abort(TIMEOUT_MILLIS);
+                consumer.abort(TestDeadline.MILLIS);
             }
             awaitRequeued(queue);
         }
@@ -95,7 +94,7 @@ final class InProcessBroker implements AutoCloseable {
         from.basicConsume(queue, false, inbox);
         List<Long> ids = new ArrayList<>();
         while (true) {
-            DeliveryBuffer.Delivery delivery = inbox.next(TIMEOUT_MILLIS);
+            DeliveryBuffer.Delivery delivery = inbox.next(TestDeadline.MILLIS);
             if (delivery == null) {
                 throw new TimeoutException("queue " + queue + " hangs after " + ids.size() + " messages");
             }
@@ -113,7 +112,7 @@ final class InProcessBroker implements AutoCloseable {
 
     /** A consumer that subscribed before the requeue would receive the messages out of order. */
     private void awaitRequeued(String queue) throws IOException, TimeoutException {
-        long deadline = System.nanoTime() + TimeUnit.MILLISECONDS.toNanos(TIMEOUT_MILLIS);
+        long deadline = System.nanoTime() + TestDeadline.NANOS;
         while (channel.queueDeclarePassive(queue).getConsumerCount() > 0
                 || broker.counters().get(Counter.UNSETTLED_MESSAGES) > 0) {
             if (System.nanoTime() - deadline > 0) {
@@ -124,7 +123,7 @@ final class InProcessBroker implements AutoCloseable {
 
     @Override
     public void close() {
-        connection.abort(TIMEOUT_MILLIS);
+        connection.abort(TestDeadline.MILLIS);
         broker.close();
         if (broker.failedTasks() > 0) {
             throw new IllegalStateException(broker.failedTasks() + " event loop tasks failed");

@@ -3,6 +3,7 @@ package io.sluicemq.crash;
 import com.rabbitmq.client.Channel;
 import com.rabbitmq.client.Connection;
 import com.rabbitmq.client.ShutdownSignalException;
+import io.sluicemq.testkit.TestDeadline;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.HashMap;
@@ -12,8 +13,6 @@ import java.util.concurrent.TimeoutException;
 
 /** Reads the workload's queues without removing messages. Runs between workloads. */
 final class QueueContentReader {
-
-    private static final long TIMEOUT_MILLIS = 20_000;
 
     private QueueContentReader() {}
 
@@ -48,7 +47,7 @@ final class QueueContentReader {
         channel.basicConsume(queue, false, inbox);
         List<DurabilityChecker.RecoveredMessage> found = new ArrayList<>(count);
         while (found.size() < count) {
-            DeliveryBuffer.Delivery delivery = inbox.next(TIMEOUT_MILLIS);
+            DeliveryBuffer.Delivery delivery = inbox.next(TestDeadline.MILLIS);
             if (delivery == null) {
                 findings.fault(
                         "queue " + queue + " reports " + count + " messages but delivered only " + found.size());

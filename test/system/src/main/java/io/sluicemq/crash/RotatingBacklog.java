@@ -2,6 +2,7 @@ package io.sluicemq.crash;
 
 import com.rabbitmq.client.Channel;
 import com.rabbitmq.client.Connection;
+import io.sluicemq.testkit.TestDeadline;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
@@ -130,7 +131,7 @@ public final class RotatingBacklog implements CrashLoadClient {
 
     private static DeliveryBuffer.Delivery next(DeliveryBuffer inbox)
             throws IOException, TimeoutException, InterruptedException {
-        DeliveryBuffer.Delivery delivery = inbox.next(InProcessBroker.TIMEOUT_MILLIS);
+        DeliveryBuffer.Delivery delivery = inbox.next(TestDeadline.MILLIS);
         if (delivery == null) {
             throw new TimeoutException("the backlog delivers no message");
         }

@@ -4,6 +4,7 @@ import com.rabbitmq.client.AlreadyClosedException;
 import com.rabbitmq.client.Channel;
 import com.rabbitmq.client.Connection;
 import com.rabbitmq.client.Delivery;
+import io.sluicemq.testkit.TestDeadline;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.BitSet;
@@ -103,7 +104,7 @@ public final class StreamLedger implements CrashLoadClient {
         for (int id = first; id < first + count; id++) {
             channel.basicPublish("", STREAM, null, VerifiableBody.of(id, BODY_BYTES));
         }
-        channel.waitForConfirmsOrDie(InProcessBroker.TIMEOUT_MILLIS);
+        channel.waitForConfirmsOrDie(TestDeadline.MILLIS);
         due.set(first, first + count);
         awaitReceived(channel, first + count - 1, due);
     }
@@ -112,7 +113,7 @@ public final class StreamLedger implements CrashLoadClient {
     private synchronized void awaitReceived(Channel channel, int last, BitSet due)
             throws TimeoutException, InterruptedException {
         confirmed.or(due);
-        long deadline = System.nanoTime() + TimeUnit.MILLISECONDS.toNanos(InProcessBroker.TIMEOUT_MILLIS);
+        long deadline = System.nanoTime() + TestDeadline.NANOS;
         while (!received.get(last) && violation == null) {
             CrashLoadClient.pause(channel, 0);
             if (System.nanoTime() > deadline) {

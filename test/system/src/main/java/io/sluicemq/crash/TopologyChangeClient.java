@@ -6,6 +6,7 @@ import com.rabbitmq.client.Connection;
 import com.rabbitmq.client.GetResponse;
 import com.rabbitmq.client.ShutdownSignalException;
 import io.sluicemq.crash.ExpectedTopology.Binding;
+import io.sluicemq.testkit.TestDeadline;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;
@@ -27,7 +28,6 @@ final class TopologyChangeClient implements CrashLoadClient {
     private static final int MESSAGES_LIMIT = 20;
     private static final int PRODUCER = 900;
     private static final int PROBES = 901;
-    private static final long CONFIRM_MILLIS = 30_000;
     private static final long PAUSE_NANOS = 300_000;
     private static final BasicProperties PERSISTENT = ConfirmingProducer.properties(true);
     private static final BasicProperties TRANSIENT = ConfirmingProducer.properties(false);
@@ -103,7 +103,7 @@ final class TopologyChangeClient implements CrashLoadClient {
             messages.add(id);
             send("publish " + VerifiableBody.name(id) + " to " + queue, confirmed.withQueue(queue, messages), () -> {
                 channel.basicPublish("", queue, PERSISTENT, VerifiableBody.of(id, VerifiableBody.MIN_BYTES));
-                channel.waitForConfirmsOrDie(CONFIRM_MILLIS);
+                channel.waitForConfirmsOrDie(TestDeadline.MILLIS);
             });
         }
     }
@@ -206,7 +206,7 @@ final class TopologyChangeClient implements CrashLoadClient {
                 }
             }
         }
-        channel.waitForConfirmsOrDie(CONFIRM_MILLIS);
+        channel.waitForConfirmsOrDie(TestDeadline.MILLIS);
         for (int i = 0; i < NAMES; i++) {
             String queue = "queue-" + i;
             if (exists(connection, each -> each.queueDeclarePassive(queue))) {

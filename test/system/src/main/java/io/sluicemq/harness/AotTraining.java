@@ -7,17 +7,15 @@ import com.rabbitmq.client.MessageProperties;
 import io.sluicemq.testkit.ChildJvm;
 import io.sluicemq.testkit.FileTrees;
 import io.sluicemq.testkit.TcpProxy;
+import io.sluicemq.testkit.TestDeadline;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.TimeoutException;
 
 /** Records an AOT cache with the classes for logins, publishes, deliveries, transactions, AMQP 1.0 and HTTP. */
 final class AotTraining {
-
-    private static final Duration TIMEOUT = Duration.ofMinutes(4);
 
     /** Bridges a queue to another virtual host of the same broker. */
     private static final String CONFIG = """
@@ -43,7 +41,7 @@ final class AotTraining {
                 exercise(broker.port());
                 broker.httpGet("/api/queues");
                 broker.jvm().terminate();
-                if (!broker.jvm().awaitExit(TIMEOUT) || !Files.exists(cache) || Files.size(cache) == 0) {
+                if (!broker.jvm().awaitExit(TestDeadline.WORKLOAD) || !Files.exists(cache) || Files.size(cache) == 0) {
                     throw new IOException("the broker wrote no AOT cache:\n" + broker.jvm().logTail());
                 }
             }
@@ -74,7 +72,7 @@ final class AotTraining {
             for (int i = 0; i < 10; i++) {
                 channel.basicPublish("", "bridged", MessageProperties.PERSISTENT_BASIC, new byte[100]);
             }
-            channel.waitForConfirmsOrDie(TIMEOUT.toMillis());
+            channel.waitForConfirmsOrDie(TestDeadline.WORKLOAD.toMillis());
 
             Channel transacted = connection.createChannel();
             transacted.txSelect();

@@ -5,6 +5,7 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import io.sluicemq.harness.ProbedBroker.Request;
 import io.sluicemq.testkit.ChildJvm;
 import io.sluicemq.testkit.FileTrees;
+import io.sluicemq.testkit.TestDeadline;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.UncheckedIOException;
@@ -12,7 +13,6 @@ import java.net.URI;
 import java.net.URLConnection;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Base64;
 import java.util.List;
@@ -29,7 +29,6 @@ public final class BrokerProcess implements BrokerUnderTest {
 
     private static final Pattern READY = Pattern.compile(
             "SluiceMQ ready in (?<millis>\\d+) ms: amqp://127\\.0\\.0\\.1:(?<port>\\d+),? (?<http>http://[0-9.:]+)?.*");
-    private static final Duration HTTP_TIMEOUT = Duration.ofSeconds(30);
 
     private final List<String> command;
     private final Path log;
@@ -176,7 +175,7 @@ public final class BrokerProcess implements BrokerUnderTest {
     /** Returns the body of the response to a GET request by the user {@code guest}. */
     public String httpGet(String path) throws IOException {
         URLConnection request = httpUri().resolve(path).toURL().openConnection();
-        request.setReadTimeout((int) HTTP_TIMEOUT.toMillis());
+        request.setReadTimeout(TestDeadline.MILLIS);
         request.setRequestProperty("Authorization",
                 "Basic " + Base64.getEncoder().encodeToString("guest:guest".getBytes(UTF_8)));
         try (InputStream body = request.getInputStream()) {

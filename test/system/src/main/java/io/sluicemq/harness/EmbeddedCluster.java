@@ -14,13 +14,13 @@ import io.sluicemq.server.InternalBroker;
 import io.sluicemq.testkit.ChildJvm;
 import io.sluicemq.testkit.FreePorts;
 import io.sluicemq.testkit.RunsElections;
+import io.sluicemq.testkit.TestDeadline;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.Socket;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.time.Duration;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.LinkedHashMap;
@@ -33,8 +33,6 @@ import java.util.stream.Collectors;
 /** Configures and starts cluster nodes on loopback, and closes them and their clients. */
 @RunsElections
 public final class EmbeddedCluster implements BrokerUnderTest {
-
-    public static final Duration TIMEOUT = Duration.ofSeconds(60);
 
     private static final int PORTS_PER_NODE = 5;
 
@@ -164,20 +162,20 @@ public final class EmbeddedCluster implements BrokerUnderTest {
     }
 
     public void awaitServing(String name) {
-        await().atMost(TIMEOUT)
+        await().atMost(TestDeadline.DURATION)
                 .ignoreException(ClusterUnavailableException.class)
                 .until(() -> node(name).counters() != null);
     }
 
     /** Returns the embedded node that takes over. An election can take longer than a node holds a new connection. */
     public String awaitSuccessor(String formerLeader) {
-        String successor = await().atMost(TIMEOUT)
+        String successor = await().atMost(TestDeadline.DURATION)
                 .until(() -> embedded.keySet().stream()
                         .filter(name -> !name.equals(formerLeader) && name.equals(admin(name).status().leader()))
                         .findAny(), Optional::isPresent)
                 .orElseThrow();
         awaitServing(successor);
-        await().atMost(TIMEOUT).until(() -> acceptsConnections(successor));
+        await().atMost(TestDeadline.DURATION).until(() -> acceptsConnections(successor));
         return successor;
     }
 
@@ -185,7 +183,7 @@ public final class EmbeddedCluster implements BrokerUnderTest {
     public Connection connect(String node) throws IOException, TimeoutException {
         ConnectionFactory factory = new ConnectionFactory();
         // A node holds the connection during an election, and the client waits half of this time for the first frame.
-        factory.setHandshakeTimeout((int) TIMEOUT.multipliedBy(2).toMillis());
+        factory.setHandshakeTimeout(TestDeadline.MILLIS);
         return connect(factory, port(node));
     }
 
@@ -201,7 +199,7 @@ public final class EmbeddedCluster implements BrokerUnderTest {
         channel.queueDeclare(queue, true, false, false, null);
         channel.confirmSelect();
         channel.basicPublish("", queue, MessageProperties.PERSISTENT_TEXT_PLAIN, body.getBytes(StandardCharsets.UTF_8));
-        channel.waitForConfirmsOrDie(TIMEOUT.toMillis());
+        channel.waitForConfirmsOrDie(TestDeadline.MILLIS);
     }
 
     public static List<String> drain(Channel channel, String queue) throws IOException {

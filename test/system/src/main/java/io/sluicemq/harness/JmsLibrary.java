@@ -1,5 +1,6 @@
 package io.sluicemq.harness;
 
+import io.sluicemq.testkit.TestDeadline;
 import jakarta.jms.Connection;
 import jakarta.jms.Destination;
 import jakarta.jms.JMSException;
@@ -54,12 +55,13 @@ public enum JmsLibrary {
         switch (this) {
             case AMQP10 -> {
                 return new JmsConnectionFactory(
-                        "amqp" + address + "?amqp.saslMechanisms=PLAIN&jms.connectTimeout=120000")
+                        "amqp" + address + "?amqp.saslMechanisms=PLAIN&jms.connectTimeout=" + TestDeadline.MILLIS)
                         .createConnection(USER, USER);
             }
             case CORE -> {
                 var factory = new ActiveMQXAConnectionFactory(
-                        "tcp" + address + "?callTimeout=600000&compressLargeMessage=" + compress);
+                        "tcp" + address + "?callTimeout=" + TestDeadline.WORKLOAD.toMillis() + "&compressLargeMessage="
+                                + compress);
                 return xa ? factory.createXAConnection(USER, USER) : factory.createConnection(USER, USER);
             }
             case OPENWIRE -> {

@@ -3,6 +3,7 @@ package io.sluicemq.harness;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import com.rabbitmq.client.ConnectionFactory;
+import io.sluicemq.testkit.TestDeadline;
 import org.eclipse.paho.mqttv5.client.MqttClient;
 import org.eclipse.paho.mqttv5.client.MqttConnectionOptions;
 import org.eclipse.paho.mqttv5.client.persist.MemoryPersistence;
@@ -23,6 +24,7 @@ public final class RealClients {
         factory.setVirtualHost(broker.virtualHost());
         factory.setAutomaticRecoveryEnabled(false);
         factory.setTopologyRecoveryEnabled(false);
+        factory.setHandshakeTimeout(TestDeadline.MILLIS);
         return factory;
     }
 

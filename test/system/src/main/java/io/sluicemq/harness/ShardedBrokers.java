@@ -14,6 +14,7 @@ import io.sluicemq.shard.catalog.CatalogReplica;
 import io.sluicemq.shard.catalog.LocalShard;
 import io.sluicemq.shard.catalog.ShardStatus;
 import io.sluicemq.testkit.FreePorts;
+import io.sluicemq.testkit.TestDeadline;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -196,7 +197,7 @@ public final class ShardedBrokers implements BrokerUnderTest {
         ConnectionFactory factory = new ConnectionFactory();
         factory.setUri(broker(name).amqpUri(user, password, virtualHost));
         factory.setAutomaticRecoveryEnabled(false);
-        factory.setHandshakeTimeout(60_000); // the first login on each shard may hash the password
+        factory.setHandshakeTimeout(TestDeadline.MILLIS); // the first login on each shard may hash the password
         Connection connection = factory.newConnection();
         resources.<AutoCloseable>push(connection::abort);
         Channel channel = connection.createChannel();
@@ -213,7 +214,7 @@ public final class ShardedBrokers implements BrokerUnderTest {
         Awaitility.await()
                 .pollInSameThread()
                 .pollInterval(Duration.ofMillis(20))
-                .atMost(Duration.ofSeconds(60))
+                .atMost(TestDeadline.DURATION)
                 .ignoreException(ClusterUnavailableException.class)
                 .untilAsserted(assertion);
     }

@@ -7,6 +7,8 @@ import io.sluicemq.metadata.config.LimitConfigKeys;
 import io.sluicemq.protocol.amqp091.codec.RawArguments;
 import io.sluicemq.protocol.amqp091.codec.RawFrames;
 import io.sluicemq.server.InternalBroker;
+import io.sluicemq.testkit.ShortWait;
+import io.sluicemq.testkit.TestDeadline;
 import io.sluicemq.transport.ListenerCounters;
 import java.io.IOException;
 import java.net.SocketTimeoutException;
@@ -198,7 +200,7 @@ public final class FrameFuzzCampaign {
                 }
                 default -> {
                     peer.send(RawFrames.connectionClose(200, ""));
-                    peer.readTimeout(20).readToEnd();
+                    peer.readTimeout(ShortWait.millis(20)).readToEnd();
                 }
             }
         } catch (IOException | AssertionError e) {
@@ -232,7 +234,7 @@ public final class FrameFuzzCampaign {
     }
 
     private void awaitIdle() {
-        long end = System.nanoTime() + TimeUnit.SECONDS.toNanos(20);
+        long end = System.nanoTime() + TestDeadline.NANOS;
         while (!isIdle()) {
             if (System.nanoTime() > end) {
                 throw new AssertionError(

@@ -5,6 +5,7 @@ import static org.awaitility.Awaitility.await;
 
 import io.sluicemq.api.link.LinkStatus;
 import io.sluicemq.server.InternalBroker;
+import io.sluicemq.testkit.TestDeadline;
 import jakarta.jms.JMSContext;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -15,8 +16,6 @@ import org.apache.qpid.jms.JmsConnectionFactory;
 
 /** An embedded SluiceMQ with one entry that points to the peer, and a JMS connection to each broker. */
 final class BridgedBroker implements AutoCloseable {
-
-    static final Duration TIMEOUT = Duration.ofSeconds(Long.getLong("peers.timeout", 60));
 
     /** Differs from the link's user, because brokers validate the user-id of a message. */
     static final String USER = "app";
@@ -60,7 +59,7 @@ final class BridgedBroker implements AutoCloseable {
     }
 
     void awaitStatus(Consumer<LinkStatus> assertion) {
-        await().pollDelay(Duration.ZERO).atMost(TIMEOUT).untilAsserted(() -> assertion.accept(status()));
+        await().pollDelay(Duration.ZERO).atMost(TestDeadline.DURATION).untilAsserted(() -> assertion.accept(status()));
     }
 
     @Override

@@ -10,6 +10,7 @@ import com.rabbitmq.client.ConnectionFactory;
 import com.rabbitmq.client.MessageProperties;
 import io.sluicemq.api.link.LinkState;
 import io.sluicemq.api.link.LinkStatus;
+import io.sluicemq.testkit.TestDeadline;
 import jakarta.jms.DeliveryMode;
 import jakarta.jms.JMSConsumer;
 import jakarta.jms.JMSContext;
@@ -149,7 +150,7 @@ final class PeerScenarios {
     }
 
     private static void awaitReady(BridgedBroker link, Channel channel, String queue, long count) {
-        await().atMost(BridgedBroker.TIMEOUT).untilAsserted(
+        await().atMost(TestDeadline.DURATION).untilAsserted(
                 () -> assertThat(channel.messageCount(queue)).as("%s", link.describe()).isEqualTo(count));
     }
 
@@ -353,7 +354,7 @@ final class PeerScenarios {
                 // The bridge binds a new exchange asynchronously, and the broker returns the messages until then.
                 for (int routed = 0; routed < 10; routed++) {
                     byte[] body = {(byte) routed};
-                    await().pollDelay(Duration.ZERO).atMost(BridgedBroker.TIMEOUT).until(() -> {
+                    await().pollDelay(Duration.ZERO).atMost(TestDeadline.DURATION).until(() -> {
                         channel.basicPublish(name, key, true, MessageProperties.BASIC, body);
                         channel.waitForConfirmsOrDie();
                         return !returned.getAndSet(false);
@@ -467,7 +468,7 @@ final class PeerScenarios {
     }
 
     private static Message next(BridgedBroker link, JMSConsumer consumer) {
-        Message message = consumer.receive(BridgedBroker.TIMEOUT.toMillis());
+        Message message = consumer.receive(TestDeadline.MILLIS);
         if (message == null) {
             throw new AssertionError("Timeout waiting for a message: " + link.describe());
         }

@@ -5,13 +5,13 @@ import static org.awaitility.Awaitility.await;
 import com.rabbitmq.client.Connection;
 import com.rabbitmq.client.ConnectionFactory;
 import io.sluicemq.testkit.FreePorts;
+import io.sluicemq.testkit.TestDeadline;
 import java.io.File;
 import java.io.IOException;
 import java.net.URLEncoder;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
@@ -84,7 +84,7 @@ final class RabbitMqPeer implements PeerBroker {
     void restart() throws Exception {
         Process node = processes.getLast();
         node.destroy();
-        if (!node.waitFor(2, TimeUnit.MINUTES)) {
+        if (!node.waitFor(TestDeadline.SECONDS, TimeUnit.SECONDS)) {
             throw new IllegalStateException("RabbitMQ did not stop");
         }
         processes.removeLast();
@@ -94,7 +94,7 @@ final class RabbitMqPeer implements PeerBroker {
     private String startNode() throws Exception {
         Process node = builder.start();
         processes.add(node);
-        return await().atMost(Duration.ofMinutes(5))
+        return await().atMost(TestDeadline.WORKLOAD)
                 .ignoreExceptionsInstanceOf(IOException.class)
                 .until(() -> version(node), version -> true);
     }

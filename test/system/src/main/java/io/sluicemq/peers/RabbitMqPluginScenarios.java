@@ -12,6 +12,7 @@ import io.sluicemq.harness.BrokerUnderTest;
 import io.sluicemq.harness.EmbeddedBroker;
 import io.sluicemq.harness.RealClients;
 import io.sluicemq.testkit.FreePorts;
+import io.sluicemq.testkit.TestDeadline;
 import java.io.IOException;
 import java.net.URI;
 import java.net.http.HttpClient;
@@ -192,7 +193,7 @@ final class RabbitMqPluginScenarios {
 
     private static void publish(Channel channel, String exchange, String key, String body) throws Exception {
         channel.basicPublish(exchange, key, PROPERTIES, body.getBytes(UTF_8));
-        channel.waitForConfirmsOrDie(BridgedBroker.TIMEOUT.toMillis());
+        channel.waitForConfirmsOrDie(TestDeadline.MILLIS);
     }
 
     private static BlockingQueue<Delivery> consume(Channel channel, String queue) throws IOException {
@@ -202,7 +203,7 @@ final class RabbitMqPluginScenarios {
     }
 
     private static Delivery next(BlockingQueue<Delivery> received) throws InterruptedException {
-        Delivery delivery = received.poll(BridgedBroker.TIMEOUT.toMillis(), TimeUnit.MILLISECONDS);
+        Delivery delivery = received.poll(TestDeadline.MILLIS, TimeUnit.MILLISECONDS);
         assertThat(delivery).as("a delivery").isNotNull();
         return delivery;
     }
@@ -233,7 +234,7 @@ final class RabbitMqPluginScenarios {
     }
 
     private static void eventually(ThrowingRunnable assertion) {
-        await().atMost(BridgedBroker.TIMEOUT).untilAsserted(assertion);
+        await().atMost(TestDeadline.DURATION).untilAsserted(assertion);
     }
 
     /** Calls RabbitMQ's HTTP API with JSON in single quotes. */

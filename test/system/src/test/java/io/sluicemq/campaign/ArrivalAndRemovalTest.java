@@ -7,11 +7,11 @@ import io.sluicemq.api.message.RemovalReason;
 import io.sluicemq.harness.RawMqttClient;
 import io.sluicemq.harness.RawMqttClient.Packet;
 import io.sluicemq.harness.StompClient;
+import io.sluicemq.testkit.TestDeadline;
 import io.sluicemq.testkit.conservation.ConservationBroker.DivertRule;
 import java.io.IOException;
 import java.net.URLEncoder;
 import java.nio.charset.StandardCharsets;
-import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -26,8 +26,6 @@ import tools.jackson.databind.JsonNode;
 @Tag("full")
 class ArrivalAndRemovalTest {
 
-    private static final Duration TIMEOUT = Duration.ofSeconds(30);
-
     private EmbeddedConservationBroker broker;
     private StompClient stomp;
     private RawMqttClient device;
@@ -40,8 +38,8 @@ class ArrivalAndRemovalTest {
     }
 
     private void connect() throws IOException {
-        stomp = new StompClient(broker.port(), TIMEOUT, "login", "ann", "passcode", "secret");
-        device = new RawMqttClient(broker.port(), 5, TIMEOUT);
+        stomp = new StompClient(broker.port(), TestDeadline.DURATION, "login", "ann", "passcode", "secret");
+        device = new RawMqttClient(broker.port(), 5, TestDeadline.DURATION);
         device.connect("device", false, RawMqttClient.KEEP_SESSION, null, "d", "secret");
     }
 

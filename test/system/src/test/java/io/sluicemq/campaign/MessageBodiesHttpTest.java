@@ -7,6 +7,7 @@ import io.sluicemq.campaign.messages.QueueApiClient;
 import io.sluicemq.harness.JmsBody;
 import io.sluicemq.harness.JmsLibrary;
 import io.sluicemq.server.InternalBroker;
+import io.sluicemq.testkit.TestDeadline;
 import jakarta.jms.BytesMessage;
 import jakarta.jms.Connection;
 import jakarta.jms.Message;
@@ -109,7 +110,7 @@ class MessageBodiesHttpTest {
             }
             MessageConsumer consumer = session.createConsumer(library.queue(session, copy));
             for (JmsBody body : JmsBody.values()) {
-                Message message = consumer.receive(60_000);
+                Message message = consumer.receive(TestDeadline.MILLIS);
                 body.verify(message, SEED, bytes);
                 assertThat(message.getObjectProperty("kind")).isEqualTo((short) body.name().length());
                 assertThat(message.getJMSCorrelationID()).isEqualTo(body.name());

@@ -9,12 +9,12 @@ import io.sluicemq.harness.DeterministicBroker;
 import io.sluicemq.protocol.amqp091.codec.RawFrames;
 import io.sluicemq.testkit.Checkout;
 import io.sluicemq.testkit.ChildJvm;
+import io.sluicemq.testkit.TestDeadline;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.lang.management.ManagementFactory;
 import java.net.Socket;
 import java.nio.file.Files;
-import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
@@ -62,7 +62,7 @@ class MessageCostTest {
         List<String> command = new ArrayList<>(ChildJvm.command(MessageCostTest.class));
         command.addAll(command.indexOf(MessageCostTest.class.getName()), OPTIONS);
         try (ChildJvm child = ChildJvm.start(new ProcessBuilder(command), ChildJvm.newLog())) {
-            assertThat(child.awaitExit(Duration.ofMinutes(3))).isTrue();
+            assertThat(child.awaitExit(TestDeadline.WHOLE_TEST)).isTrue();
             assertThat(child.exitCode()).withFailMessage(child::log).isZero();
         }
     }

@@ -5,6 +5,7 @@ import com.rabbitmq.client.Channel;
 import com.rabbitmq.client.Connection;
 import com.rabbitmq.client.GetResponse;
 import io.sluicemq.harness.BrokerProcess;
+import io.sluicemq.testkit.TestDeadline;
 import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
 import java.util.List;
@@ -14,7 +15,6 @@ import java.util.Map;
 final class CrashTestMessages {
 
     private static final BasicProperties PERSISTENT = new BasicProperties.Builder().deliveryMode(2).build();
-    private static final long CONFIRM_MILLIS = 20_000;
     private static final int BATCH = 100;
 
     private CrashTestMessages() {}
@@ -37,7 +37,7 @@ final class CrashTestMessages {
             for (int number = from; number < to; number++) {
                 channel.basicPublish("", queue, PERSISTENT, VerifiableBody.of(number, bytes));
                 if ((number - from) % BATCH == BATCH - 1 || number == to - 1) {
-                    channel.waitForConfirmsOrDie(CONFIRM_MILLIS);
+                    channel.waitForConfirmsOrDie(TestDeadline.MILLIS);
                 }
             }
         });

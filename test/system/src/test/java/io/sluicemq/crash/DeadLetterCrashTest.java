@@ -8,6 +8,7 @@ import com.rabbitmq.client.Channel;
 import com.rabbitmq.client.Connection;
 import com.rabbitmq.client.MessageProperties;
 import io.sluicemq.harness.BrokerProcess;
+import io.sluicemq.testkit.TestDeadline;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -72,7 +73,7 @@ class DeadLetterCrashTest {
         channel.basicConsume(
                 queue, true, (tag, delivery) -> received.add(new String(delivery.getBody(), UTF_8)), tag -> {});
         for (String text : texts) {
-            assertThat(received.poll(30, SECONDS)).isEqualTo(text);
+            assertThat(received.poll(TestDeadline.SECONDS, SECONDS)).isEqualTo(text);
         }
     }
 }

@@ -1,6 +1,5 @@
 package io.sluicemq.crash;
 
-import static java.util.concurrent.TimeUnit.MILLISECONDS;
 import static java.util.concurrent.TimeUnit.SECONDS;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
@@ -12,6 +11,7 @@ import com.rabbitmq.client.Channel;
 import com.rabbitmq.client.Connection;
 import com.rabbitmq.client.ShutdownSignalException;
 import io.sluicemq.harness.BrokerProcess;
+import io.sluicemq.testkit.TestDeadline;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -21,6 +21,7 @@ import java.util.Map;
 import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.LinkedBlockingQueue;
+import java.util.concurrent.TimeUnit;
 import java.util.stream.LongStream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Tag;
@@ -123,17 +124,17 @@ class FullDiskTest {
         }
 
         String awaitBlocked() throws InterruptedException {
-            String reason = blocked.poll(30, SECONDS);
+            String reason = blocked.poll(TestDeadline.SECONDS, SECONDS);
             assertThat(reason).as("why the publisher is blocked").isNotNull();
             return reason;
         }
 
         void awaitUnblocked() throws InterruptedException {
-            assertThat(unblocked.poll(30, SECONDS)).as("the unblocked notification").isNotNull();
+            assertThat(unblocked.poll(TestDeadline.SECONDS, SECONDS)).as("the unblocked notification").isNotNull();
         }
 
         void shouldFinish() {
-            assertThat(done).succeedsWithin(60, SECONDS);
+            assertThat(done).succeedsWithin(TestDeadline.SECONDS, SECONDS);
         }
     }
 
@@ -194,7 +195,7 @@ class FullDiskTest {
             assertThat(publisher.confirmedBelow).isLessThan((DISK_MEBIBYTES << 20) / MESSAGE_BYTES);
 
             disk.fill(Long.MAX_VALUE);
-            await().atMost(30, SECONDS).until(() -> Files.readString(log()).contains("Journal is full"));
+            await().until(() -> Files.readString(log()).contains("Journal is full"));
 
             // Topology changes still work.
             CrashTestMessages.onChannel(broker, channel -> {
@@ -211,20 +212,20 @@ class FullDiskTest {
             String transientQueue = channel.queueDeclare().getQueue();
             channel.confirmSelect();
             channel.basicPublish("", transientQueue, ConfirmingProducer.properties(false), VerifiableBody.of(1, 100));
-            assertThat(channel.waitForConfirms(30_000)).isTrue();
+            assertThat(channel.waitForConfirms(TestDeadline.MILLIS)).isTrue();
             assertThat(output).isEmpty();
             // The message expires, so that it does not keep a segment in use.
             channel.queueDeclare("durable", true, false, false, Map.of("x-message-ttl", 0));
             channel.basicPublish("", "durable", ConfirmingProducer.properties(true), VerifiableBody.of(2, 100));
-            assertThat(output.poll(30, SECONDS)).contains("disk").contains(disk.path().toString());
+            assertThat(output.poll(TestDeadline.SECONDS, SECONDS)).contains("disk").contains(disk.path().toString());
 
             disk.clear();
             assertThat(take(broker, messages)).isEqualTo(numbers(0, messages));
 
             publisher.shouldFinish();
             publisher.awaitUnblocked();
-            assertThat(channel.waitForConfirms(30_000)).isTrue();
-            assertThat(output.poll(30, SECONDS)).isEqualTo("unblocked");
+            assertThat(channel.waitForConfirms(TestDeadline.MILLIS)).isTrue();
+            assertThat(output.poll(TestDeadline.SECONDS, SECONDS)).isEqualTo("unblocked");
             assertThat(broker.stop()).isZero();
             shouldHaveLoggedNoError();
             assertThat(Files.readAllLines(log())).anyMatch(
@@ -260,12 +261,12 @@ class FullDiskTest {
                     states.add("failed: " + e);
                 }
             });
-            assertThat(states.poll(30, SECONDS)).contains("disk");
+            assertThat(states.poll(TestDeadline.SECONDS, SECONDS)).contains("disk");
             int ready = ready(broker);
 
             assertThat(take(broker, ready)).isEqualTo(numbers(0, ready));
 
-            assertThat(states.poll(30, SECONDS)).isEqualTo("unblocked");
+            assertThat(states.poll(TestDeadline.SECONDS, SECONDS)).isEqualTo("unblocked");
             // The client cannot close while the rest of the messages fill the disk and block its socket again.
             for (long number = ready; number < taken * 3; number++) {
                 assertThat(take(broker, 1)).containsExactly(number);
@@ -292,13 +293,13 @@ class FullDiskTest {
             for (int number = 0; number < 6; number++) {
                 channel.basicPublish(
                         "", QUEUE, ConfirmingProducer.properties(true), VerifiableBody.of(number, 1_500_000));
-                channel.waitForConfirmsOrDie(30_000);
+                channel.waitForConfirmsOrDie(TestDeadline.MILLIS);
             }
 
             // A body that still fits would be blocked as a complete publish, which does not pause the connection.
             assertThatThrownBy(() -> {
                 channel.basicPublish("", QUEUE, ConfirmingProducer.properties(true), VerifiableBody.of(6, 8_000_000));
-                channel.waitForConfirms(30_000);
+                channel.waitForConfirms(TestDeadline.MILLIS);
             }).hasMessageContaining("cannot store the message body");
 
             consuming.basicAck(0, true);
@@ -391,10 +392,10 @@ class FullDiskTest {
 
             assertThat(broker.jvm().exitCode()).isEqualTo(1);
 
-            assertThat(ended).succeedsWithin(10, SECONDS)
+            assertThat(ended).succeedsWithin(TestDeadline.SECONDS, SECONDS)
                     .satisfies(signal -> assertThat(((AMQP.Connection.Close) signal.getReason()).getReplyCode())
                             .isEqualTo(AMQP.CONNECTION_FORCED));
-            assertThat(publisher.done).failsWithin(10_000, MILLISECONDS);
+            assertThat(publisher.done).failsWithin(TestDeadline.SECONDS, TimeUnit.SECONDS);
             confirmed = publisher.confirmedBelow;
             assertThat(Files.readAllLines(log())).anyMatch(line -> line.contains("ERROR")
                     && line.contains("Stopping the broker because the journal failed: "));

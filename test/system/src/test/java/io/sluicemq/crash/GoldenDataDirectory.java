@@ -7,6 +7,7 @@ import com.rabbitmq.client.Connection;
 import com.rabbitmq.client.ConnectionFactory;
 import com.rabbitmq.client.GetResponse;
 import io.sluicemq.harness.BrokerProcess;
+import io.sluicemq.testkit.TestDeadline;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -51,8 +52,6 @@ final class GoldenDataDirectory {
     static final int LONG_BYTES = 1_200_000;
     /** A queue expiry long enough not to elapse during the test. */
     static final long LONGEST_MILLIS = 4_294_967_295L;
-
-    private static final int CONFIRM_MILLIS = 30_000;
 
     private GoldenDataDirectory() {}
 
@@ -155,7 +154,7 @@ final class GoldenDataDirectory {
             }
             channel.basicPublish("", "quorum", PERSISTENT, text("buried"));
             channel.basicPublish("", "transactions", PERSISTENT, text("t0"));
-            channel.waitForConfirms(CONFIRM_MILLIS);
+            channel.waitForConfirms(TestDeadline.MILLIS);
             deadLetter(connection);
             settle(connection, "settled", 1);
         }
@@ -165,7 +164,7 @@ final class GoldenDataDirectory {
             channel.exchangeDeclare("topic", BuiltinExchangeType.TOPIC, true);
             channel.queueBind("orders", "topic", "order.#");
             channel.basicPublish("topic", "order.new", PERSISTENT, text("tea"));
-            channel.waitForConfirmsOrDie(CONFIRM_MILLIS);
+            channel.waitForConfirmsOrDie(TestDeadline.MILLIS);
         }
     }
 
@@ -175,11 +174,11 @@ final class GoldenDataDirectory {
         DeliveryBuffer inbox = new DeliveryBuffer(channel);
         channel.basicConsume("quorum", false, inbox);
         for (int i = 0; i < 3; i++) {
-            channel.basicReject(inbox.next(CONFIRM_MILLIS).tag(), true);
+            channel.basicReject(inbox.next(TestDeadline.MILLIS).tag(), true);
         }
         DeliveryBuffer deadLetters = new DeliveryBuffer(channel);
         channel.basicConsume("graves", false, deadLetters);
-        deadLetters.next(CONFIRM_MILLIS);
+        deadLetters.next(TestDeadline.MILLIS);
         channel.close();
     }
 
@@ -205,7 +204,7 @@ final class GoldenDataDirectory {
         channel.basicPublish("", "plain", PERSISTENT.builder().expiration("1000").build(), text("gone"));
         channel.basicPublish("", "single", new BasicProperties(), text("transient"));
         channel.basicPublish("", "single", PERSISTENT, text("for one"));
-        channel.waitForConfirmsOrDie(CONFIRM_MILLIS);
+        channel.waitForConfirmsOrDie(TestDeadline.MILLIS);
         settle(connection, "settled", 1);
 
         Channel transactions = connection.createChannel();
@@ -224,11 +223,11 @@ final class GoldenDataDirectory {
         try (Connection shop = connect(port, "shop")) {
             Channel other = confirming(shop);
             other.basicPublish("topic", "order.more", PERSISTENT, text("coffee"));
-            other.waitForConfirmsOrDie(CONFIRM_MILLIS);
+            other.waitForConfirmsOrDie(TestDeadline.MILLIS);
         }
         // This confirm also syncs the delivery records.
         channel.basicPublish("", "copies", PERSISTENT, text("last"));
-        channel.waitForConfirmsOrDie(CONFIRM_MILLIS);
+        channel.waitForConfirmsOrDie(TestDeadline.MILLIS);
     }
 
     static byte[] text(String text) {

@@ -13,6 +13,7 @@ import com.rabbitmq.client.LongString;
 import io.sluicemq.harness.BrokerJvm;
 import io.sluicemq.harness.BrokerProcess;
 import io.sluicemq.testkit.Checkout;
+import io.sluicemq.testkit.TestDeadline;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.HashMap;
@@ -85,7 +86,7 @@ class GoldenDataDirectoryTest {
                 .redirectErrorStream(true)
                 .redirectOutput(output.toFile())
                 .start();
-        assertThat(verify.waitFor(60, TimeUnit.SECONDS)).isTrue();
+        assertThat(verify.waitFor(TestDeadline.SECONDS, TimeUnit.SECONDS)).isTrue();
         assertThat(verify.exitValue()).as("output: %s", Files.readString(output)).isZero();
     }
 
@@ -120,7 +121,7 @@ class GoldenDataDirectoryTest {
         channel.basicPublish("headers", "", red, GoldenDataDirectory.text("headers"));
         channel.basicPublish("headers", "", GoldenDataDirectory.PERSISTENT, GoldenDataDirectory.text("too few"));
         channel.basicPublish("direct", "key", GoldenDataDirectory.PERSISTENT, GoldenDataDirectory.text("unbound"));
-        channel.waitForConfirmsOrDie(30_000);
+        channel.waitForConfirmsOrDie(TestDeadline.MILLIS);
         assertThat(texts("by-topic")).containsExactly("topic");
         assertThat(texts("unrouted")).containsExactly("alternate");
         assertThat(texts("by-header")).containsExactly("headers");
@@ -128,7 +129,7 @@ class GoldenDataDirectoryTest {
 
     @Test
     void shouldHaveMessagesOfOneAndOfSeveralQueues() throws Exception {
-        await().atMost(30, SECONDS).until(() -> channel.messageCount("plain") == 3);
+        await().until(() -> channel.messageCount("plain") == 3);
         assertThat(texts("plain")).containsExactly("direct", "fanout", "t2");
         assertThat(texts("copies")).containsExactly("fanout", "t2", "last");
     }
@@ -194,7 +195,7 @@ class GoldenDataDirectoryTest {
     /** One message was dead-lettered before the checkpoint; the other has expired by now. */
     @Test
     void shouldRecoverDeadLetterHistory() throws Exception {
-        await().atMost(30, SECONDS).until(() -> channel.messageCount("graves") == 2);
+        await().until(() -> channel.messageCount("graves") == 2);
         shouldHaveDied(channel.basicGet("graves", true), "buried", "quorum", "delivery_limit");
         shouldHaveDied(channel.basicGet("graves", true), "aged", "aged", "expired");
         assertThat(texts("aged")).isEmpty();
@@ -216,7 +217,7 @@ class GoldenDataDirectoryTest {
             Channel other = shop.createChannel();
             other.confirmSelect();
             other.basicPublish("topic", "order.last", GoldenDataDirectory.PERSISTENT, GoldenDataDirectory.text("milk"));
-            other.waitForConfirmsOrDie(30_000);
+            other.waitForConfirmsOrDie(TestDeadline.MILLIS);
             assertThat(CrashTestMessages.texts(other, "orders")).containsExactly("tea", "coffee", "milk");
         } finally {
             shop.abort();

@@ -13,6 +13,7 @@ import io.sluicemq.store.Journal;
 import io.sluicemq.store.JournalOptions;
 import io.sluicemq.store.ThreadWorkerScheduler;
 import io.sluicemq.store.disk.FileSystemDisk;
+import io.sluicemq.testkit.TestDeadline;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -94,7 +95,7 @@ class JournalTruncationTest {
             channel.confirmSelect();
             CountDownLatch enough = new CountDownLatch(1);
             Thread load = Thread.ofPlatform().daemon().start(() -> publish(channel, dir, enough));
-            boolean grown = enough.await(60, TimeUnit.SECONDS);
+            boolean grown = enough.await(TestDeadline.SECONDS, TimeUnit.SECONDS);
             broker.kill();
             load.join();
             connection.abort();
@@ -126,7 +127,7 @@ class JournalTruncationTest {
                 channel.basicPublish("", QUEUE, ConfirmingProducer.properties(true),
                         VerifiableBody.of(number, VerifiableBody.MIN_BYTES + sizes.nextInt(3_000)));
                 if (number % 50 == 49) {
-                    channel.waitForConfirmsOrDie(20_000);
+                    channel.waitForConfirmsOrDie(TestDeadline.MILLIS);
                     confirmed = number + 1;
                     Path last = dir.lastSegment();
                     if (confirmed > 2_000

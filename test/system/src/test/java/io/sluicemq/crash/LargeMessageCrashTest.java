@@ -9,6 +9,7 @@ import com.rabbitmq.client.Connection;
 import com.rabbitmq.client.ConnectionFactory;
 import com.rabbitmq.client.SocketConfigurators;
 import io.sluicemq.harness.BrokerProcess;
+import io.sluicemq.testkit.TestDeadline;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.net.Socket;
@@ -93,7 +94,7 @@ class LargeMessageCrashTest {
                 if (number >= MESSAGES / 2) { // the publish at the midpoint may have been aborted
                     halfway.countDown();
                 }
-                channel.waitForConfirmsOrDie(30_000);
+                channel.waitForConfirmsOrDie(TestDeadline.MILLIS);
                 confirmed.add(number);
             } catch (IOException | RuntimeException | InterruptedException | TimeoutException e) {
                 // The connection was aborted or the broker killed; the message is in doubt.
@@ -144,7 +145,7 @@ class LargeMessageCrashTest {
                 }
             });
             receive(broker, random);
-            assertThat(halfway.await(60, SECONDS)).isTrue();
+            assertThat(halfway.await(TestDeadline.SECONDS, SECONDS)).isTrue();
             LockSupport.parkNanos(random.nextInt(20_000_000));
             broker.kill();
             sender.join();
@@ -159,7 +160,7 @@ class LargeMessageCrashTest {
             missing.removeAll(taken);
             assertThat(missing).as("confirmed, unconsumed messages that were lost").isEmpty();
 
-            await().atMost(20, SECONDS).until(() -> journalBytes() < BYTES + (4 << 20));
+            await().until(() -> journalBytes() < BYTES + (4 << 20));
             assertThat(broker.stop()).isZero();
         }
         assertThat(Files.readAllLines(temp.resolve("broker.log"))).noneMatch(line -> line.contains(" ERROR "));

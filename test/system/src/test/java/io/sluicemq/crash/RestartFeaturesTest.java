@@ -14,6 +14,7 @@ import com.rabbitmq.client.GetResponse;
 import com.rabbitmq.client.LongString;
 import com.rabbitmq.client.MessageProperties;
 import io.sluicemq.harness.BrokerProcess;
+import io.sluicemq.testkit.TestDeadline;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -21,6 +22,7 @@ import java.util.Date;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
 import org.assertj.core.api.InstanceOfAssertFactories;
 import org.junit.jupiter.api.AfterEach;
@@ -41,7 +43,6 @@ import org.junit.jupiter.params.provider.ValueSource;
 class RestartFeaturesTest {
 
     private static final BasicProperties PERSISTENT = MessageProperties.MINIMAL_PERSISTENT_BASIC;
-    private static final long CONFIRM_MILLIS = 20_000;
     private static final int SHORT_TTL_MILLIS = 3_000;
     private static final int LONGER_TTL_MILLIS = 7_000;
     private static final int LEASE_MILLIS = 4_000;
@@ -88,7 +89,7 @@ class RestartFeaturesTest {
             channel.confirmSelect();
             firstPublishMillis = System.currentTimeMillis();
             declareAndPublish(channel);
-            channel.waitForConfirmsOrDie(CONFIRM_MILLIS);
+            channel.waitForConfirmsOrDie(TestDeadline.MILLIS);
             publishedMillis = System.currentTimeMillis();
             use(connection);
             if (graceful) {
@@ -196,7 +197,7 @@ class RestartFeaturesTest {
     @Test
     void shouldCountDowntimeTowardsTheTtl() throws Exception {
         for (String kind : List.of("short", "each")) {
-            await().atMost(30, SECONDS).until(() -> channel.messageCount("dead-" + kind) == 3);
+            await().until(() -> channel.messageCount("dead-" + kind) == 3);
             for (int i = 0; i < 3; i++) {
                 GetResponse got = channel.basicGet("dead-" + kind, true);
                 assertThat(got.getBody()).asString().isEqualTo(kind + " " + i);
@@ -208,7 +209,7 @@ class RestartFeaturesTest {
 
     @Test
     void shouldExpireMessagesAtTheirOriginalTime() throws Exception {
-        await().atMost(30, SECONDS).until(() -> channel.messageCount("dead-longer") == 3);
+        await().until(() -> channel.messageCount("dead-longer") == 3);
 
         // A TTL that restarted with the broker would end seconds later. The x-death time is in whole seconds.
         assertThat(timeOfDeath(channel.basicGet("dead-longer", true)))
@@ -232,7 +233,7 @@ class RestartFeaturesTest {
     void shouldKeepPriorities() throws Exception {
         channel.confirmSelect();
         CrashTestMessages.publishText(channel, "", "priorities", PERSISTENT.builder().priority(1).build(), "1-2");
-        channel.waitForConfirmsOrDie(CONFIRM_MILLIS);
+        channel.waitForConfirmsOrDie(TestDeadline.MILLIS);
 
         assertThat(CrashTestMessages.texts(channel, "priorities")).containsExactly("2-0", "2-1", "1-0", "1-1", "1-2",
                 "0-0",
@@ -298,18 +299,18 @@ class RestartFeaturesTest {
     void shouldKeepLimits() throws Exception {
         channel.confirmSelect();
         CrashTestMessages.publishText(channel, "", "limited", PERSISTENT, "limited 6");
-        channel.waitForConfirmsOrDie(CONFIRM_MILLIS);
+        channel.waitForConfirmsOrDie(TestDeadline.MILLIS);
         assertThat(CrashTestMessages.texts(channel, "limited")).containsExactly("limited 4", "limited 5", "limited 6");
 
         CrashTestMessages.publishText(channel, "", "full", PERSISTENT, "one more");
-        assertThat(channel.waitForConfirms(CONFIRM_MILLIS)).as("a full queue rejects the message").isFalse();
+        assertThat(channel.waitForConfirms(TestDeadline.MILLIS)).as("a full queue rejects the message").isFalse();
         assertThat(CrashTestMessages.texts(channel, "full")).containsExactly("full 0", "full 1");
     }
 
     /** Queue expiry restarts with the broker, because the queue could not be used during the downtime. */
     @Test
     void shouldLetAnUnusedQueueExpire() {
-        await().atMost(LEASE_MILLIS + 10_000, MILLISECONDS)
+        await().atMost(LEASE_MILLIS + TestDeadline.SECONDS, TimeUnit.SECONDS)
                 .pollInterval(100, MILLISECONDS)
                 .until(() -> !isThereForAnother());
         assertThat(System.currentTimeMillis()).as("queue expiry restarts with the broker")
@@ -323,7 +324,7 @@ class RestartFeaturesTest {
             other.addReturnListener(message -> returned.set(true));
             other.confirmSelect();
             other.basicPublish("", "leased", true, PERSISTENT, new byte[0]);
-            other.waitForConfirmsOrDie(CONFIRM_MILLIS);
+            other.waitForConfirmsOrDie(TestDeadline.MILLIS);
             return !returned.get();
         }
     }
@@ -339,7 +340,7 @@ class RestartFeaturesTest {
         CrashTestMessages.publishText(channel, "headers", "",
                 PERSISTENT.builder().headers(Map.of("colour", "red")).build(),
                 "too few");
-        channel.waitForConfirmsOrDie(CONFIRM_MILLIS);
+        channel.waitForConfirmsOrDie(TestDeadline.MILLIS);
 
         assertThat(CrashTestMessages.texts(channel, "by-topic")).containsExactly("topic");
         assertThat(CrashTestMessages.texts(channel, "unrouted")).containsExactly("alternate");

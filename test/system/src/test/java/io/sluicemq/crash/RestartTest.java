@@ -8,6 +8,7 @@ import static org.awaitility.Awaitility.await;
 import io.sluicemq.harness.BrokerExitedException;
 import io.sluicemq.harness.BrokerJvm;
 import io.sluicemq.harness.BrokerProcess;
+import io.sluicemq.testkit.TestDeadline;
 import java.io.File;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
@@ -156,7 +157,7 @@ class RestartTest {
                     channel.basicPublish("", "aged-" + i, ConfirmingProducer.properties(true),
                             VerifiableBody.of(i, 100));
                 }
-                channel.waitForConfirmsOrDie(20_000);
+                channel.waitForConfirmsOrDie(TestDeadline.MILLIS);
             });
             broker.kill();
         }
@@ -164,7 +165,7 @@ class RestartTest {
         await().until(() -> System.currentTimeMillis() > publishedMillis + ttlMillis);
         try (BrokerProcess broker = start()) {
             CrashTestMessages.onChannel(broker, channel -> {
-                await().atMost(30, TimeUnit.SECONDS).untilAsserted(() -> {
+                await().untilAsserted(() -> {
                     long deadLetters = 0;
                     for (int i = 0; i < queues; i++) {
                         deadLetters += channel.messageCount("graves-" + i);
@@ -249,7 +250,7 @@ class RestartTest {
                 .redirectOutput(output.toFile())
                 .redirectError(temp.resolve("verify-errors.txt").toFile())
                 .start();
-        assertThat(verify.waitFor(60, TimeUnit.SECONDS)).isTrue();
+        assertThat(verify.waitFor(TestDeadline.SECONDS, TimeUnit.SECONDS)).isTrue();
         assertThat(verify.exitValue()).isEqualTo(1);
         assertThat(output).content().contains("CORRUPT " + name + " at offset " + offset);
         assertThat(dir.contents()).isEqualTo(before);
@@ -288,7 +289,7 @@ class RestartTest {
         command.addAll(BrokerProcess.serveCommand("--data", data().toString()));
         Process process = new ProcessBuilder(command).redirectError(errors).start();
         try {
-            assertThat(process.waitFor(60, TimeUnit.SECONDS)).as("the process exits").isTrue();
+            assertThat(process.waitFor(TestDeadline.SECONDS, TimeUnit.SECONDS)).as("the process exits").isTrue();
         } finally {
             process.destroyForcibly();
         }

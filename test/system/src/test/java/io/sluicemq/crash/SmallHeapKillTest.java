@@ -7,6 +7,7 @@ import com.rabbitmq.client.Connection;
 import io.sluicemq.harness.BrokerProcess;
 import io.sluicemq.harness.RealClients;
 import io.sluicemq.testkit.ChildJvm;
+import io.sluicemq.testkit.TestDeadline;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
@@ -16,7 +17,6 @@ class SmallHeapKillTest {
     private static final int HEAP_MEBIBYTES = 64;
     private static final int BODY_BYTES = 32 << 10;
     private static final int MESSAGES = 2 * (HEAP_MEBIBYTES << 20) / BODY_BYTES;
-    private static final int TIMEOUT_MILLIS = 120_000;
 
     @Test
     @Tag("goal-bounded-memory")
@@ -32,7 +32,7 @@ class SmallHeapKillTest {
                 sending.basicPublish("", "backlog", ConfirmingProducer.properties(true),
                         VerifiableBody.of(id, BODY_BYTES));
             }
-            sending.waitForConfirmsOrDie(TIMEOUT_MILLIS);
+            sending.waitForConfirmsOrDie(TestDeadline.MILLIS);
 
             broker.restart();
             producer.abort();

@@ -11,6 +11,7 @@ import io.sluicemq.metadata.config.LimitConfigKeys;
 import io.sluicemq.metadata.config.StorageConfigKeys;
 import io.sluicemq.server.InternalBrokerBuilder;
 import io.sluicemq.testkit.FileTrees;
+import io.sluicemq.testkit.TestDeadline;
 import jakarta.jms.JMSConsumer;
 import jakarta.jms.JMSContext;
 import jakarta.jms.Message;
@@ -21,7 +22,6 @@ import java.net.URI;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.Comparator;
@@ -45,7 +45,6 @@ import org.junit.jupiter.params.provider.ValueSource;
 @Tag("full")
 class StorageFaultTest {
 
-    private static final Duration TIMEOUT = Duration.ofSeconds(60);
     private static final String FIRST = "log/0000000000000000.log";
 
     @TempDir
@@ -176,7 +175,7 @@ class StorageFaultTest {
                 case "selector" -> {
                     JMSConsumer consumer = jms.createConsumer(jms.createQueue("orders"), "region IS NULL");
                     while (bodies.size() < intact.size()) {
-                        bodies.add(consumer.receiveBody(byte[].class, TIMEOUT.toMillis()));
+                        bodies.add(consumer.receiveBody(byte[].class, TestDeadline.MILLIS));
                     }
                     assertThat(consumer.receiveNoWait()).isNull();
                 }
@@ -243,8 +242,8 @@ class StorageFaultTest {
         try (InProcessBroker broker = new InProcessBroker(InProcessBroker.builder(data).httpPort(0))) {
             Files.move(segments.get(1), other.resolve("segment"));
             broker.channel.queueDelete("filler");
-            await().atMost(TIMEOUT).until(() -> get(broker, "/health/storage").contains("journal-unreadable"));
-            await().atMost(TIMEOUT).until(() -> Files.notExists(segments.get(2)));
+            await().until(() -> get(broker, "/health/storage").contains("journal-unreadable"));
+            await().until(() -> Files.notExists(segments.get(2)));
             Files.move(other.resolve("segment"), segments.get(1));
 
             assertThat(broker.drain("orders")).isEqualTo(allExcept(40, 2));
@@ -262,14 +261,14 @@ class StorageFaultTest {
             publish(broker, "orders", 20, 100);
             broker.declare("filler");
             publish(broker, "filler", 3, 900_000); // causes a checkpoint
-            await().atMost(TIMEOUT).until(() -> DirectoryImage.read(data).files().keySet().stream()
+            await().until(() -> DirectoryImage.read(data).files().keySet().stream()
                     .anyMatch(name -> name.matches("log/checkpoint-\\w+")));
             assertThat(StorageToolResult.backup(data, other).exitCode()).isZero();
         }
         flip(DirectoryImage.read(other), 9);
 
         try (InProcessBroker broker = new InProcessBroker(data)) {
-            await().atMost(TIMEOUT).until(() -> broker.channel.messageCount("dead") == 19);
+            await().until(() -> broker.channel.messageCount("dead") == 19);
             assertThat(broker.drain("dead")).containsExactlyInAnyOrderElementsOf(allExcept(20, 9));
         }
     }

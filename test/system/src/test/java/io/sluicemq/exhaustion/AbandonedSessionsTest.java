@@ -2,7 +2,6 @@ package io.sluicemq.exhaustion;
 
 import static io.sluicemq.exhaustion.ExhaustedBroker.BYSTANDER;
 import static io.sluicemq.exhaustion.ExhaustedBroker.GREEDY;
-import static io.sluicemq.exhaustion.ExhaustedBroker.TIMEOUT;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.sluicemq.base.resource.Resource;
@@ -10,6 +9,7 @@ import io.sluicemq.cli.admin.DeleteCommand;
 import io.sluicemq.cli.admin.WhyBlockedCommand;
 import io.sluicemq.harness.BrokerProcess;
 import io.sluicemq.harness.RawMqttClient;
+import io.sluicemq.testkit.TestDeadline;
 import java.io.IOException;
 import java.io.PrintWriter;
 import java.io.StringWriter;
@@ -116,7 +116,7 @@ class AbandonedSessionsTest {
     }
 
     private RawMqttClient dial() throws IOException {
-        return new RawMqttClient(broker.port(), 5, TIMEOUT);
+        return new RawMqttClient(broker.port(), 5, TestDeadline.DURATION);
     }
 
     private static boolean connect(RawMqttClient client, String user, String clientId) throws IOException {

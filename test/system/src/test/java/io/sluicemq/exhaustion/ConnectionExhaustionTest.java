@@ -1,7 +1,6 @@
 package io.sluicemq.exhaustion;
 
 import static io.sluicemq.exhaustion.ExhaustedBroker.GREEDY;
-import static io.sluicemq.exhaustion.ExhaustedBroker.TIMEOUT;
 import static io.sluicemq.exhaustion.Exhausts.By.MANY_SMALL_HOLDERS;
 import static io.sluicemq.exhaustion.Exhausts.By.ONE_LARGE_HOLDER;
 import static java.nio.charset.StandardCharsets.ISO_8859_1;
@@ -14,6 +13,7 @@ import com.rabbitmq.client.MessageProperties;
 import io.sluicemq.base.resource.Resource;
 import io.sluicemq.harness.BrokerProcess;
 import io.sluicemq.harness.RawMqttClient;
+import io.sluicemq.testkit.TestDeadline;
 import java.io.IOException;
 import java.net.Socket;
 import java.util.ArrayList;
@@ -102,7 +102,7 @@ class ConnectionExhaustionTest {
             for (int i = 0; i < count; i++) {
                 channel.basicPublish("", "segments", MessageProperties.PERSISTENT_BASIC, new byte[1 << 20]);
             }
-            channel.waitForConfirmsOrDie(TIMEOUT.toMillis());
+            channel.waitForConfirmsOrDie(TestDeadline.MILLIS);
             for (int i = 0; i < count; i++) {
                 assertThat(channel.basicGet("segments", true).getBody()).hasSize(1 << 20);
             }

@@ -1,7 +1,6 @@
 package io.sluicemq.exhaustion;
 
 import static io.sluicemq.exhaustion.ExhaustedBroker.GREEDY;
-import static io.sluicemq.exhaustion.ExhaustedBroker.TIMEOUT;
 import static io.sluicemq.exhaustion.Exhausts.By.MANY_SMALL_HOLDERS;
 import static io.sluicemq.exhaustion.Exhausts.By.ONE_LARGE_HOLDER;
 import static java.nio.charset.StandardCharsets.ISO_8859_1;
@@ -11,6 +10,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import io.sluicemq.base.resource.Resource;
 import io.sluicemq.harness.BrokerProcess;
 import io.sluicemq.harness.RawMqttClient;
+import io.sluicemq.testkit.TestDeadline;
 import java.io.IOException;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -100,8 +100,8 @@ class DirectMemoryExhaustionTest {
 
     /** Sends more than the kernel and the broker buffer for one subscriber. */
     static void publishAndReceive(ExhaustedBroker broker, int messageBytes) throws IOException {
-        try (RawMqttClient publisher = new RawMqttClient(broker.port(), 4, TIMEOUT);
-                RawMqttClient healthy = new RawMqttClient(broker.port(), 4, TIMEOUT)) {
+        try (RawMqttClient publisher = new RawMqttClient(broker.port(), 4, TestDeadline.DURATION);
+                RawMqttClient healthy = new RawMqttClient(broker.port(), 4, TestDeadline.DURATION)) {
             publisher.connect("publisher", true, "", null, "guest", "guest");
             healthy.connect("healthy", true, "", null, GREEDY, GREEDY);
             healthy.subscribe("news", 0, "");

@@ -2,7 +2,6 @@ package io.sluicemq.exhaustion;
 
 import static io.sluicemq.exhaustion.ExhaustedBroker.BYSTANDER;
 import static io.sluicemq.exhaustion.ExhaustedBroker.GREEDY;
-import static io.sluicemq.exhaustion.ExhaustedBroker.TIMEOUT;
 import static io.sluicemq.exhaustion.ExhaustedBroker.eventually;
 import static io.sluicemq.exhaustion.Exhausts.By.MANY_SMALL_HOLDERS;
 import static io.sluicemq.exhaustion.Exhausts.By.ONE_LARGE_HOLDER;
@@ -22,6 +21,7 @@ import io.sluicemq.crash.TmpfsDisk;
 import io.sluicemq.harness.BrokerProcess;
 import io.sluicemq.harness.JmsLibrary;
 import io.sluicemq.harness.RawMqttClient;
+import io.sluicemq.testkit.TestDeadline;
 import jakarta.jms.Session;
 import java.io.IOException;
 import java.net.InetAddress;
@@ -95,7 +95,7 @@ class DiskExhaustionTest {
     }
 
     private RawMqttClient mqtt(String clientId, boolean clean, String user) throws IOException {
-        RawMqttClient client = new RawMqttClient(broker.port(), 4, TIMEOUT);
+        RawMqttClient client = new RawMqttClient(broker.port(), 4, TestDeadline.DURATION);
         clients.add(client);
         client.connect(clientId, clean, "", null, user, user);
         return client;
@@ -270,7 +270,7 @@ class DiskExhaustionTest {
 
         flooding.set(false);
         channel(GREEDY).queuePurge("forgotten");
-        assertThat(openWire).succeedsWithin(TIMEOUT);
+        assertThat(openWire).succeedsWithin(TestDeadline.DURATION);
     }
 
     // ---- the reserve
@@ -284,7 +284,7 @@ class DiskExhaustionTest {
         for (int i = 0; i < 300; i++) {
             channel.basicPublish("", "backlog", MessageProperties.PERSISTENT_BASIC, new byte[50_000]);
         }
-        channel.waitForConfirmsOrDie(TIMEOUT.toMillis());
+        channel.waitForConfirmsOrDie(TestDeadline.MILLIS);
         for (int i = 0; i < SESSIONS; i++) {
             mqtt(clientId(i), false).disconnect();
         }

@@ -2,7 +2,6 @@ package io.sluicemq.exhaustion;
 
 import static io.sluicemq.exhaustion.ExhaustedBroker.BYSTANDER;
 import static io.sluicemq.exhaustion.ExhaustedBroker.GREEDY;
-import static io.sluicemq.exhaustion.ExhaustedBroker.TIMEOUT;
 import static io.sluicemq.exhaustion.Exhausts.By.MANY_SMALL_HOLDERS;
 import static io.sluicemq.exhaustion.Exhausts.By.ONE_LARGE_HOLDER;
 import static io.sluicemq.testkit.MetricsAssertions.awaitMetrics;
@@ -14,6 +13,7 @@ import com.rabbitmq.client.Connection;
 import io.sluicemq.api.message.DuplicateId;
 import io.sluicemq.base.resource.Resource;
 import io.sluicemq.harness.BrokerProcess;
+import io.sluicemq.testkit.TestDeadline;
 import jakarta.jms.DeliveryMode;
 import jakarta.jms.Message;
 import jakarta.jms.MessageProducer;
@@ -76,7 +76,7 @@ class DuplicateIdExhaustionTest {
             var properties = new AMQP.BasicProperties.Builder().headers(Map.of(DuplicateId.HEADER, "once")).build();
             channel.basicPublish("", user, properties, new byte[1]);
             channel.basicPublish("", user, properties, new byte[1]);
-            channel.waitForConfirmsOrDie(TIMEOUT.toMillis());
+            channel.waitForConfirmsOrDie(TestDeadline.MILLIS);
             assertThat(channel.messageCount(user)).isOne();
         }
     }

@@ -10,6 +10,7 @@ import io.sluicemq.base.resource.Resource;
 import io.sluicemq.exhaustion.Exhausts.By;
 import io.sluicemq.harness.BrokerProcess;
 import io.sluicemq.harness.RawMqttClient;
+import io.sluicemq.testkit.TestDeadline;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -19,11 +20,9 @@ import java.util.concurrent.FutureTask;
 import java.util.concurrent.atomic.AtomicBoolean;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
-import org.junit.jupiter.api.Timeout;
 
 /** One user keeps the only event loop busy with messages that match 1,000 MQTT filters of 102 levels. */
 @Tag("extended")
-@Timeout(240)
 class EventLoopTimeTest {
     private static final int FILTERS = 1000;
     private static final int IN_FLIGHT = 200;
@@ -68,7 +67,7 @@ class EventLoopTimeTest {
     }
 
     private static RawMqttClient connect(ExhaustedBroker broker, String id) throws IOException {
-        RawMqttClient client = new RawMqttClient(broker.port(), 5, ExhaustedBroker.TIMEOUT);
+        RawMqttClient client = new RawMqttClient(broker.port(), 5, TestDeadline.DURATION);
         client.connect(id, true, "", null, GREEDY, GREEDY);
         return client;
     }

@@ -15,6 +15,7 @@ import io.sluicemq.adminapi.flow.WhyReport;
 import io.sluicemq.base.resource.Resource;
 import io.sluicemq.harness.BrokerProcess;
 import io.sluicemq.testkit.ChildJvm;
+import io.sluicemq.testkit.TestDeadline;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.List;
@@ -34,7 +35,6 @@ final class ExhaustedBroker implements AutoCloseable {
 
     static final String GREEDY = "greedy";
     static final String BYSTANDER = "bystander";
-    static final Duration TIMEOUT = Duration.ofSeconds(60);
 
     private static final String USERS = """
             virtual-hosts: [/, other]
@@ -73,8 +73,8 @@ final class ExhaustedBroker implements AutoCloseable {
         factory.setPassword(user);
         factory.setVirtualHost(virtualHost);
         factory.setAutomaticRecoveryEnabled(false);
-        factory.setHandshakeTimeout((int) TIMEOUT.toMillis());
-        factory.setChannelRpcTimeout((int) TIMEOUT.toMillis());
+        factory.setHandshakeTimeout(TestDeadline.MILLIS);
+        factory.setChannelRpcTimeout(TestDeadline.MILLIS);
         return factory.newConnection();
     }
 
@@ -96,7 +96,7 @@ final class ExhaustedBroker implements AutoCloseable {
     }
 
     static ConditionFactory eventually() {
-        return await().atMost(TIMEOUT).pollDelay(Duration.ZERO).pollInterval(Duration.ofMillis(50));
+        return await().atMost(TestDeadline.DURATION).pollDelay(Duration.ZERO).pollInterval(Duration.ofMillis(50));
     }
 
     /**
@@ -131,15 +131,15 @@ final class ExhaustedBroker implements AutoCloseable {
             String queue = channel.queueDeclare("probe." + user, true, false, false, null).getQueue();
             channel.confirmSelect();
             channel.basicPublish("", queue, MessageProperties.PERSISTENT_BASIC, new byte[1024]);
-            assertThat(channel.waitForConfirms(TIMEOUT.toMillis())).isTrue();
+            assertThat(channel.waitForConfirms(TestDeadline.MILLIS)).isTrue();
             CompletableFuture<Delivery> received = new CompletableFuture<>();
             channel.basicConsume(queue, (_, delivery) -> received.complete(delivery), _ -> {});
-            Delivery delivery = received.get(TIMEOUT.toSeconds(), TimeUnit.SECONDS);
+            Delivery delivery = received.get(TestDeadline.SECONDS, TimeUnit.SECONDS);
             assertThat(delivery.getBody()).hasSize(1024);
             channel.basicAck(delivery.getEnvelope().getDeliveryTag(), false);
             channel.queueDelete(queue);
         } finally {
-            connection.abort((int) TIMEOUT.toMillis());
+            connection.abort(TestDeadline.MILLIS);
         }
     }
 

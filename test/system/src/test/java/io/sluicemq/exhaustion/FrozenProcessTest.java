@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.sluicemq.harness.BrokerProcess;
 import io.sluicemq.harness.RawMqttClient;
+import io.sluicemq.testkit.TestDeadline;
 import java.io.EOFException;
 import java.io.IOException;
 import java.util.List;
@@ -39,7 +40,7 @@ class FrozenProcessTest {
     }
 
     private static RawMqttClient connect(ExhaustedBroker broker, String id) throws IOException {
-        RawMqttClient client = new RawMqttClient(broker.port(), 4, ExhaustedBroker.TIMEOUT);
+        RawMqttClient client = new RawMqttClient(broker.port(), 4, TestDeadline.DURATION);
         client.write(
                 RawMqttClient.encode(0x10, "MQTT", (byte) 4, (byte) 0xC2, KEEP_ALIVE_SECONDS, id, "guest", "guest"));
         assertThat(client.expect(RawMqttClient.CONNACK).reason()).isZero();

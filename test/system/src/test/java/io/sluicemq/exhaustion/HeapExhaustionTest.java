@@ -2,7 +2,6 @@ package io.sluicemq.exhaustion;
 
 import static io.sluicemq.exhaustion.ExhaustedBroker.BYSTANDER;
 import static io.sluicemq.exhaustion.ExhaustedBroker.GREEDY;
-import static io.sluicemq.exhaustion.ExhaustedBroker.TIMEOUT;
 import static io.sluicemq.exhaustion.ExhaustedBroker.eventually;
 import static io.sluicemq.exhaustion.Exhausts.By.MANY_SMALL_HOLDERS;
 import static io.sluicemq.exhaustion.Exhausts.By.ONE_LARGE_HOLDER;
@@ -17,6 +16,7 @@ import io.sluicemq.harness.BrokerProcess;
 import io.sluicemq.harness.RawAmqp091Client;
 import io.sluicemq.protocol.amqp091.codec.RawArguments;
 import io.sluicemq.protocol.amqp091.codec.RawFrames;
+import io.sluicemq.testkit.TestDeadline;
 import jakarta.jms.MessageProducer;
 import jakarta.jms.XAConnection;
 import jakarta.jms.XASession;
@@ -107,7 +107,7 @@ class HeapExhaustionTest {
     }
 
     private RawAmqp091Client connectRaw() throws IOException {
-        RawAmqp091Client client = RawAmqp091Client.dial(broker.port()).readTimeout((int) TIMEOUT.toMillis());
+        RawAmqp091Client client = RawAmqp091Client.dial(broker.port()).readTimeout(TestDeadline.MILLIS);
         clients.add(client);
         client.send(RawFrames.protocolHeader(), RawFrames.startOkPlain(GREEDY, GREEDY));
         client.skipTo(0, 10, 30);
@@ -187,7 +187,7 @@ class HeapExhaustionTest {
             Channel channel = bystander.createChannel();
             channel.confirmSelect();
             channel.basicPublish("", channel.queueDeclare().getQueue(), null, new byte[1 << 20]);
-            channel.waitForConfirmsOrDie(TIMEOUT.toMillis());
+            channel.waitForConfirmsOrDie(TestDeadline.MILLIS);
         }
         assertIsolatedAndRecovered(Resource.INPUT_MEMORY);
     }
@@ -208,7 +208,7 @@ class HeapExhaustionTest {
     @Exhausts(resource = Resource.UNACKNOWLEDGED_MEMORY, by = {ONE_LARGE_HOLDER, MANY_SMALL_HOLDERS})
     void shouldStopOnlyTheConsumersThatDoNotAcknowledge(By by) throws Exception {
         publish(control, declare("q", null), 20_000);
-        control.waitForConfirmsOrDie(TIMEOUT.toMillis());
+        control.waitForConfirmsOrDie(TestDeadline.MILLIS);
         int count = holders(by, 40);
         for (int i = 0; i < count; i++) {
             Channel channel = connect().createChannel();

@@ -9,6 +9,7 @@ import io.sluicemq.harness.BrokerProcess;
 import io.sluicemq.harness.RawMqttClient;
 import io.sluicemq.security.HashedPassword;
 import io.sluicemq.testkit.TcpProxy;
+import io.sluicemq.testkit.TestDeadline;
 import java.io.EOFException;
 import java.io.IOException;
 import java.net.InetAddress;
@@ -110,7 +111,7 @@ class LoginExhaustionTest {
     /** Returns null if the broker does not respond in time, or closes the connection to make room for another. */
     private static RawMqttClient.Packet logIn(ExhaustedBroker broker, String password, Duration wait)
             throws IOException {
-        try (RawMqttClient client = new RawMqttClient(broker.port(), 5, ExhaustedBroker.TIMEOUT)) {
+        try (RawMqttClient client = new RawMqttClient(broker.port(), 5, TestDeadline.DURATION)) {
             client.writeConnect("", true, "", null, "flood", password);
             return client.poll((int) wait.toMillis());
         } catch (EOFException | SocketException closed) {

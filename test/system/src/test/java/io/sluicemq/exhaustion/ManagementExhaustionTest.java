@@ -20,6 +20,7 @@ import io.sluicemq.management.http.resource.TraceHttpRoutes;
 import io.sluicemq.management.http.route.ApiRequest;
 import io.sluicemq.management.http.route.HttpRoute;
 import io.sluicemq.management.http.route.ManagementShares;
+import io.sluicemq.testkit.TestDeadline;
 import java.io.IOException;
 import java.lang.reflect.Proxy;
 import java.net.Socket;
@@ -33,11 +34,9 @@ import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
-import org.junit.jupiter.api.Timeout;
 
 /** One operator holds all it can of the HTTP API, with a few large requests and with many small ones. */
 @Tag("full")
-@Timeout(240)
 class ManagementExhaustionTest {
     private static final String HOG = "hog";
     private static final String TENANT = "tenant";
@@ -190,6 +189,6 @@ class ManagementExhaustionTest {
     private static ApiRequest request(String user, ManagementShares shares) {
         var login = new AdminLogin(UserPrincipal.named(user, UserAccess.ALL), Optional.of(AdminRole.OPERATOR));
         return new ApiRequest(Map.of("vhost", user), Map.of(), Map.of("content-type", "application/json"),
-                "{}".getBytes(UTF_8), login, "test", () -> List.of(user), shares, ExhaustedBroker.TIMEOUT);
+                "{}".getBytes(UTF_8), login, "test", () -> List.of(user), shares, TestDeadline.DURATION);
     }
 }

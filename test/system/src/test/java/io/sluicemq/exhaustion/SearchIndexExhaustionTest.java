@@ -7,6 +7,7 @@ import com.rabbitmq.client.Channel;
 import com.rabbitmq.client.Connection;
 import io.sluicemq.base.resource.Resource;
 import io.sluicemq.harness.BrokerProcess;
+import io.sluicemq.testkit.TestDeadline;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import org.junit.jupiter.api.Tag;
@@ -38,7 +39,7 @@ class SearchIndexExhaustionTest {
                 CompletableFuture<String> found = new CompletableFuture<>();
                 channel.basicConsume("q" + queue, true, Map.of("x-filter-jms-selector", "JMSCorrelationID = 'id1'"),
                         (_, delivery) -> found.complete(delivery.getProperties().getCorrelationId()), _ -> {});
-                assertThat(found).succeedsWithin(ExhaustedBroker.TIMEOUT).isEqualTo("id1");
+                assertThat(found).succeedsWithin(TestDeadline.DURATION).isEqualTo("id1");
             }
             broker.assertIsolated(Resource.SEARCH_INDEX_MEMORY, "user 'greedy'");
 

@@ -1,6 +1,5 @@
 package io.sluicemq.exhaustion;
 
-import static io.sluicemq.exhaustion.ExhaustedBroker.TIMEOUT;
 import static io.sluicemq.exhaustion.ExhaustedBroker.eventually;
 import static io.sluicemq.testkit.MetricsAssertions.awaitMetrics;
 import static org.assertj.core.api.Assertions.assertThat;
@@ -15,6 +14,7 @@ import io.sluicemq.harness.JmsLibrary;
 import io.sluicemq.harness.RawMqttClient;
 import io.sluicemq.harness.RealClients;
 import io.sluicemq.harness.StompClient;
+import io.sluicemq.testkit.TestDeadline;
 import jakarta.jms.JMSException;
 import jakarta.jms.MessageConsumer;
 import jakarta.jms.Session;
@@ -77,7 +77,8 @@ class SharedUserTest {
     }
 
     private StompClient stomp() throws IOException {
-        StompClient client = new StompClient(broker.port(), TIMEOUT, "login", "guest", "passcode", "guest");
+        StompClient client =
+                new StompClient(broker.port(), TestDeadline.DURATION, "login", "guest", "passcode", "guest");
         clients.add(client);
         return client;
     }
@@ -100,7 +101,7 @@ class SharedUserTest {
                 client.failure().thenAccept(error::complete);
             }
             case "MQTT" -> {
-                RawMqttClient client = new RawMqttClient(broker.port(), 5, TIMEOUT);
+                RawMqttClient client = new RawMqttClient(broker.port(), 5, TestDeadline.DURATION);
                 clients.add(client);
                 client.connect("reader", true, "210001", null, "guest", "guest");
                 client.subscribe("prices", 1, "");
@@ -117,7 +118,7 @@ class SharedUserTest {
                 MessageConsumer consumer = session.createConsumer(library.topic(session, "prices"));
                 return () -> {
                     try {
-                        while (consumer.receive(TIMEOUT.toMillis()) != null) {}
+                        while (consumer.receive(TestDeadline.MILLIS) != null) {}
                         return "";
                     } catch (JMSException e) {
                         return e + " " + e.getCause();
@@ -125,7 +126,7 @@ class SharedUserTest {
                 };
             }
         }
-        return () -> error.get(TIMEOUT.toSeconds(), TimeUnit.SECONDS).toString();
+        return () -> error.get(TestDeadline.SECONDS, TimeUnit.SECONDS).toString();
     }
 
     private static long endedSubscriptions() throws IOException {
@@ -151,7 +152,7 @@ class SharedUserTest {
                         new AMQP.BasicProperties.Builder().deliveryMode(2).headers(Map.of("k", sent++)).build(),
                         new byte[1]);
             }
-            writer.waitForConfirmsOrDie(TIMEOUT.toMillis());
+            writer.waitForConfirmsOrDie(TestDeadline.MILLIS);
         }
 
         assertThat(reason.call()).contains("Consuming too slow.");

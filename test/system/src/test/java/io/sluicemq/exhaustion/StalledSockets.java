@@ -2,6 +2,7 @@ package io.sluicemq.exhaustion;
 
 import static java.nio.charset.StandardCharsets.ISO_8859_1;
 
+import io.sluicemq.testkit.TestDeadline;
 import java.io.IOException;
 import java.net.InetSocketAddress;
 import java.net.Socket;
@@ -33,7 +34,7 @@ final class StalledSockets implements AutoCloseable {
         Socket socket = new Socket();
         sockets.add(socket);
         socket.setReceiveBufferSize(2048);
-        socket.setSoTimeout((int) ExhaustedBroker.TIMEOUT.toMillis());
+        socket.setSoTimeout(TestDeadline.MILLIS);
         socket.connect(new InetSocketAddress("127.0.0.1", port));
         socket.setTcpNoDelay(true);
         Socket layered = tls == null ? socket : tls.getSocketFactory().createSocket(socket, "localhost", port, true);

@@ -6,10 +6,10 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import com.rabbitmq.client.Channel;
 import com.rabbitmq.client.Connection;
+import io.sluicemq.testkit.TestDeadline;
 import java.io.IOException;
 import java.net.SocketTimeoutException;
 import java.nio.file.Path;
-import java.time.Duration;
 import java.util.function.UnaryOperator;
 import org.eclipse.paho.mqttv5.client.MqttClient;
 import org.junit.jupiter.api.Tag;
@@ -91,7 +91,7 @@ class HarnessTest {
 
     private static void useRawClients(BrokerUnderTest broker) throws IOException {
         try (RawAmqp091Client amqp091 = RawAmqp091Client.open(broker).channel(1).queue(1, "raw");
-                RawMqttClient mqtt = new RawMqttClient(broker, 5, Duration.ofSeconds(20))) {
+                RawMqttClient mqtt = new RawMqttClient(broker, 5, TestDeadline.DURATION)) {
             amqp091.publish(1, "raw", "text");
             assertThat(amqp091.depth(1, "raw")).isOne();
             assertThat(mqtt.connect("raw", true, "", null, broker.user(), broker.password())).isFalse();

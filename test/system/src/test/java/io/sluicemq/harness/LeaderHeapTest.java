@@ -7,10 +7,10 @@ import io.sluicemq.server.HeapTrimmer;
 import io.sluicemq.server.HeapTrimmer.Role;
 import io.sluicemq.testkit.Checkout;
 import io.sluicemq.testkit.ChildJvm;
+import io.sluicemq.testkit.TestDeadline;
 import java.lang.management.GarbageCollectorMXBean;
 import java.lang.management.ManagementFactory;
 import java.nio.file.Path;
-import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.BlockingQueue;
@@ -34,7 +34,7 @@ class LeaderHeapTest {
         Path log = ChildJvm.newLog();
 
         try (ChildJvm jvm = ChildJvm.start(new ProcessBuilder(command), log)) {
-            assertThat(jvm.awaitExit(Duration.ofMinutes(1))).as(jvm.log()).isTrue();
+            assertThat(jvm.awaitExit(TestDeadline.DURATION)).as(jvm.log()).isTrue();
             assertThat(jvm.exitCode()).as(jvm.log()).isZero();
         }
     }

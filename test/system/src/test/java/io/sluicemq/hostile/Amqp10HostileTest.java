@@ -272,7 +272,7 @@ class Amqp10HostileTest {
                 }
             }
         }
-        await().atMost(Duration.ofSeconds(10)).until(() -> broker.broker().counters().connections() == 0);
+        await().until(() -> broker.broker().counters().connections() == 0);
     }
 
     // §2.6.1, §2.6.5, §2.6.13

@@ -11,7 +11,6 @@ import io.sluicemq.testkit.ChildJvm;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.security.MessageDigest;
-import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
@@ -55,7 +54,7 @@ class Amqp10MemoryTest {
         for (RawAmqp10Client peer : peers) {
             peer.reset();
         }
-        await().atMost(Duration.ofSeconds(20)).until(() -> broker.counters().contains("connections=0,"));
+        await().until(() -> broker.counters().contains("connections=0,"));
         assertThat(broker.failedTasks()).isZero();
         assertThat(broker.counters()).contains("channels=0,", "unsettledMessages=0,", "open=0,");
         assertThat(broker.log()).noneMatch(line -> line.contains("ERROR") || line.startsWith("\t"));
@@ -197,7 +196,7 @@ class Amqp10MemoryTest {
         /** Waits until many more messages have made the round trip. */
         void goOn() {
             long before = exchanged.get();
-            Awaitility.await().atMost(Duration.ofSeconds(60)).until(() -> exchanged.get() >= before + MANY);
+            Awaitility.await().until(() -> exchanged.get() >= before + MANY);
         }
 
         void end() throws InterruptedException {
@@ -224,7 +223,7 @@ class Amqp10MemoryTest {
         small.goOn();
         small.end();
         receiver.closeGracefully();
-        await().atMost(Duration.ofSeconds(20)).until(() -> broker.counters().contains("messageBytes=0,"));
+        await().until(() -> broker.counters().contains("messageBytes=0,"));
     }
 
     private static Disposition accepted(long id) {

@@ -9,6 +9,7 @@ import com.rabbitmq.client.ConnectionFactory;
 import io.sluicemq.harness.BrokerProcess;
 import io.sluicemq.harness.BrokerUnderTest;
 import io.sluicemq.harness.RawAmqp091Client;
+import io.sluicemq.testkit.TestDeadline;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.Arrays;
@@ -26,8 +27,6 @@ import org.junit.jupiter.api.Test;
 /** Input that cannot enter a queue yet leaves the memory of a broker with a heap of 128 MiB. */
 @Tag("full")
 class InputMemoryTest {
-
-    private static final int TIMEOUT_MILLIS = 60_000;
 
     private final List<AutoCloseable> connections = new ArrayList<>();
     private BrokerProcess broker;
@@ -56,7 +55,7 @@ class InputMemoryTest {
         channel.confirmSelect();
         channel.queueDeclare("bystander", true, false, false, Map.of());
         channel.basicPublish("", "bystander", null, new byte[bytes]);
-        channel.waitForConfirmsOrDie(TIMEOUT_MILLIS);
+        channel.waitForConfirmsOrDie(TestDeadline.MILLIS);
         assertThat(channel.basicGet("bystander", true).getBody()).hasSize(bytes);
     }
 
@@ -114,14 +113,14 @@ class InputMemoryTest {
             // Without a round trip, the publishes in flight could use up the reserve of the other producers.
             publishing.queueDeclarePassive("q");
         }
-        assertThat(blocked.get(TIMEOUT_MILLIS, TimeUnit.MILLISECONDS)).contains("memory");
+        assertThat(blocked.get(TestDeadline.MILLIS, TimeUnit.MILLISECONDS)).contains("memory");
 
         passThrough(connection, 10);
 
         for (int i = 0; i < messages; i++) {
-            assertThat(received.poll(TIMEOUT_MILLIS, TimeUnit.MILLISECONDS)).isEqualTo(i);
+            assertThat(received.poll(TestDeadline.MILLIS, TimeUnit.MILLISECONDS)).isEqualTo(i);
             consuming.basicAck(i + 1, false);
         }
-        publishing.waitForConfirmsOrDie(TIMEOUT_MILLIS);
+        publishing.waitForConfirmsOrDie(TestDeadline.MILLIS);
     }
 }

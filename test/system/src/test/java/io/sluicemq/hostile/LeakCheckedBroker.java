@@ -13,6 +13,7 @@ import io.sluicemq.harness.RawAmqp091Client;
 import io.sluicemq.metadata.config.LimitConfigKeys;
 import io.sluicemq.server.InternalBroker;
 import io.sluicemq.server.InternalBrokerBuilder;
+import io.sluicemq.testkit.TestDeadline;
 import io.sluicemq.transport.ListenerCounters;
 import java.io.IOException;
 import java.time.Duration;
@@ -21,8 +22,6 @@ import org.slf4j.LoggerFactory;
 
 /** An in-process broker with log capture and assertions for leaks and internal errors. Not thread-safe. */
 final class LeakCheckedBroker implements AutoCloseable {
-
-    private static final Duration TIMEOUT = Duration.ofSeconds(20);
 
     private final InternalBroker broker;
     private final Logger logger = (Logger) LoggerFactory.getLogger("io.sluicemq");
@@ -68,7 +67,7 @@ final class LeakCheckedBroker implements AutoCloseable {
 
     /** Waits until all resources are released, and asserts that no task failed and no stack trace was logged. */
     void assertHealthy() {
-        await().pollInterval(Duration.ofMillis(5)).atMost(TIMEOUT).untilAsserted(() -> {
+        await().pollInterval(Duration.ofMillis(5)).atMost(TestDeadline.DURATION).untilAsserted(() -> {
             BrokerCounters now = broker.counters();
             assertThat(List.of(now.connections(), now.channels(), now.queues(), now.get(Counter.EXCHANGES),
                     now.get(Counter.BINDINGS),

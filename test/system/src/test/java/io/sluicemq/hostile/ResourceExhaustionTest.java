@@ -11,7 +11,6 @@ import io.sluicemq.protocol.amqp091.codec.RawFrame;
 import io.sluicemq.protocol.amqp091.codec.RawFrames;
 import java.io.IOException;
 import java.nio.ByteBuffer;
-import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import org.junit.jupiter.api.AfterEach;
@@ -91,7 +90,7 @@ class ResourceExhaustionTest {
                 peer.send(RawFrames.message(1, "", "c0", new byte[10], 100));
             }
             // The 10,000 dead letters, each with up to 500 events, take seconds of CPU time.
-            await().atMost(Duration.ofMinutes(1)).untilAsserted(
+            await().untilAsserted(
                     () -> assertThat(broker.broker().counters().get(Counter.DROPPED_IN_CYCLES)).isEqualTo(20));
             assertReaches(() -> broker.broker().counters().get(Counter.DEAD_LETTERED), 20L * (queues - 1));
             peer.closeGracefully();

@@ -5,8 +5,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.sluicemq.harness.BrokerProcess;
 import io.sluicemq.harness.RawMqttClient;
+import io.sluicemq.testkit.TestDeadline;
 import java.io.ByteArrayOutputStream;
-import java.time.Duration;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
@@ -17,11 +17,11 @@ class RetainedFloodTest {
     private static final int RETAIN = 1;
 
     @Test
-    @Timeout(value = 60, threadMode = Timeout.ThreadMode.SEPARATE_THREAD)
+    @Timeout(value = TestDeadline.WHOLE_TEST_SECONDS, threadMode = Timeout.ThreadMode.SEPARATE_THREAD)
     void shouldBoundRetainedPublishesWithQos0DuringADiskAlarm() throws Exception {
         try (BrokerProcess broker = BrokerProcess.probed(256).temporaryData()
                 .config("storage:\n  segment-size: 1MiB\n  max-size: 8MiB\n").start();
-                RawMqttClient client = new RawMqttClient(broker.port(), 4, Duration.ofMinutes(1))) {
+                RawMqttClient client = new RawMqttClient(broker.port(), 4, TestDeadline.DURATION)) {
             client.connect("device", true, "", null, "guest", "guest");
             client.subscribe("commands", 0, "");
             for (int i = 0; i < 600; i++) {

@@ -11,6 +11,7 @@ import io.sluicemq.protocol.amqp091.codec.RawFrames;
 import io.sluicemq.protocol.artemis.codec.PacketType;
 import io.sluicemq.protocol.artemis.codec.PacketWriter;
 import io.sluicemq.testkit.ChildJvm;
+import io.sluicemq.testkit.TestDeadline;
 import java.io.DataInputStream;
 import java.io.IOException;
 import java.io.OutputStream;
@@ -18,7 +19,6 @@ import java.net.InetAddress;
 import java.net.Socket;
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
-import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
@@ -52,14 +52,14 @@ class SmallMemoryTest {
         for (RawAmqp091Client peer : peers) {
             peer.reset();
         }
-        await().atMost(Duration.ofSeconds(20)).until(() -> broker.counters().contains("connections=0,"));
+        await().until(() -> broker.counters().contains("connections=0,"));
         try (RawAmqp091Client tidy = RawAmqp091Client.withChannel(broker.port())) {
             tidy.send(RawFrames.queueDelete(1, "q"), RawFrames.exchangeDelete(1, "f", false, false));
             tidy.skipTo(1, 50, 41);
             tidy.skipTo(1, 40, 21);
             tidy.closeGracefully();
         }
-        await().atMost(Duration.ofSeconds(20)).untilAsserted(() -> {
+        await().untilAsserted(() -> {
             assertThat(broker.counters()).contains("connections=0,", "channels=0,", "queues=0,", "readyMessages=0,",
                     "unsettledMessages=0,", "messageBytes=0,", "open=0,");
             assertThat(broker.failedTasks()).isZero();
@@ -112,7 +112,7 @@ class SmallMemoryTest {
     }
 
     private void awaitBlocked() {
-        await().atMost(Duration.ofSeconds(20)).until(
+        await().until(
                 () -> broker.log().stream().anyMatch(line -> line.contains("Memory alarm raised")));
     }
 
@@ -290,7 +290,7 @@ class SmallMemoryTest {
         assertThat(publisher.channelCloseCode(1)).isEqualTo(406);
 
         try (Socket core = new Socket(InetAddress.getLoopbackAddress(), broker.port())) {
-            core.setSoTimeout(20_000);
+            core.setSoTimeout(TestDeadline.MILLIS);
             OutputStream out = core.getOutputStream();
             out.write("ARTEMIS".getBytes(StandardCharsets.US_ASCII));
             write(out, new PacketWriter().begin(PacketType.CREATE_SESSION, 1).string("s").int64(10).int32(136)

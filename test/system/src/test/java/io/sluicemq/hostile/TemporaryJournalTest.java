@@ -6,6 +6,7 @@ import com.rabbitmq.client.Channel;
 import com.rabbitmq.client.Connection;
 import com.rabbitmq.client.ConnectionFactory;
 import io.sluicemq.harness.BrokerProcess;
+import io.sluicemq.testkit.TestDeadline;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
@@ -33,7 +34,7 @@ class TemporaryJournalTest {
                 } else {
                     channel.confirmSelect();
                     publish(channel);
-                    channel.waitForConfirmsOrDie(60_000);
+                    channel.waitForConfirmsOrDie(TestDeadline.MILLIS);
                 }
                 assertThat(channel.messageCount("q")).isEqualTo(noLocal ? MESSAGES : MESSAGES - 1);
                 assertThat(broker.failedTasks()).isZero();

@@ -10,9 +10,9 @@ import io.sluicemq.protocol.amqp091.codec.RawArguments;
 import io.sluicemq.protocol.amqp091.codec.RawFrames;
 import io.sluicemq.protocol.amqp10.codec.Amqp10TestFrames;
 import io.sluicemq.testkit.ChildJvm;
+import io.sluicemq.testkit.TestDeadline;
 import java.io.IOException;
 import java.nio.file.Path;
-import java.time.Duration;
 import java.util.Collections;
 import java.util.List;
 import java.util.Map;
@@ -36,7 +36,6 @@ import org.junit.jupiter.params.provider.CsvSource;
 @Tag("full")
 class TopologyFloodTest {
 
-    private static final Duration TIMEOUT = Duration.ofSeconds(60);
     private static final long BUDGET_BYTES = (128 << 20) / 4;
 
     private static BrokerProcess broker;
@@ -54,7 +53,7 @@ class TopologyFloodTest {
 
     @AfterEach
     void awaitDeletion() {
-        await().atMost(TIMEOUT)
+        await()
                 .untilAsserted(() -> assertThat(broker.counters()).contains("queues=0,", "bindings=0,"));
     }
 
@@ -80,7 +79,7 @@ class TopologyFloodTest {
     @ParameterizedTest
     @CsvSource({"queue, 6500", "selector, 40", "arguments, 110", "topic, 1300", "headers, 680"})
     void shouldRefuseDefinitionsBeforeTheyExceedTheBudget(String kind, int count) throws IOException {
-        try (RawAmqp091Client flood = RawAmqp091Client.withChannel(broker.port()).readTimeout(60_000);
+        try (RawAmqp091Client flood = RawAmqp091Client.withChannel(broker.port()).readTimeout(TestDeadline.MILLIS);
                 RawAmqp091Client bystander = RawAmqp091Client.withChannel(broker.port())) {
             long before = broker.liveHeapBytes();
             flood.send(exclusiveQueue("q", none -> {}));
@@ -176,7 +175,7 @@ class TopologyFloodTest {
                     peer.closeGracefully();
                 }
             }
-            await().atMost(TIMEOUT).until(() -> owner.depth(1, "q") == 200);
+            await().until(() -> owner.depth(1, "q") == 200);
             assertThat(broker.liveHeapBytes() - before).isLessThan(200 * 8192);
         }
     }

@@ -3,7 +3,7 @@ package io.sluicemq.hostile;
 import static org.awaitility.Awaitility.await;
 
 import io.sluicemq.harness.BrokerProcess;
-import java.time.Duration;
+import io.sluicemq.testkit.TestDeadline;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
@@ -24,7 +24,7 @@ final class TrafficProbe {
     static String awaitStall(BrokerProcess broker, String counter, long minBytes) {
         Pattern value = Pattern.compile(counter + "=(\\d+)");
         List<Long> samples = new ArrayList<>();
-        return await().atMost(Duration.ofSeconds(60)).until(broker::counters, counters -> {
+        return await().atMost(TestDeadline.DURATION).until(broker::counters, counters -> {
             long bytes = Long.parseLong(value.matcher(counters).results().findFirst().orElseThrow().group(1));
             samples.add(bytes);
             return bytes >= minBytes && Collections.frequency(samples, bytes) >= UNCHANGED_SAMPLES;

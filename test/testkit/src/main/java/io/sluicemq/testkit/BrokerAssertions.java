@@ -10,18 +10,17 @@ import java.util.concurrent.locks.LockSupport;
  */
 public final class BrokerAssertions {
 
-    private static final Duration TIMEOUT = Duration.ofSeconds(30);
     private static final Duration POLL_INTERVAL = Duration.ofMillis(5);
 
     private BrokerAssertions() {}
 
-    /** Reads a value on the calling thread until it is as expected. Fails after 30 seconds, or if a read fails. */
+    /** Reads a value on the calling thread until it is as expected. Fails at the deadline, or if a read fails. */
     public static void assertReaches(Callable<? extends Number> value, double expected) {
-        long deadline = System.nanoTime() + TIMEOUT.toNanos();
+        long deadline = System.nanoTime() + TestDeadline.NANOS;
         for (Number actual = read(value); actual.doubleValue() != expected; actual = read(value)) {
             if (System.nanoTime() - deadline > 0) {
                 throw new AssertionError(
-                        "expected " + expected + " within " + TIMEOUT + ", but the value is " + actual);
+                        "expected " + expected + " within " + TestDeadline.DURATION + ", but the value is " + actual);
             }
             LockSupport.parkNanos(POLL_INTERVAL.toNanos());
         }

@@ -28,8 +28,6 @@ public final class ChildJvm implements AutoCloseable {
     /** Disables the optimizing compiler, which costs a short-lived JVM more than it saves. Not for benchmarks. */
     public static final String QUICK_JIT = "-XX:TieredStopAtLevel=1";
 
-    private static final Duration TIMEOUT = Duration.ofSeconds(60);
-
     private static final int TAIL_LINES = 40;
 
     /** The options with which the build limits compilation. A child inherits them. */
@@ -103,7 +101,7 @@ public final class ChildJvm implements AutoCloseable {
         FutureTask<String> line = new FutureTask<>(process.inputReader(UTF_8)::readLine);
         Thread.ofPlatform().daemon().start(line);
         try {
-            return line.get(TIMEOUT.toSeconds(), TimeUnit.SECONDS);
+            return line.get(TestDeadline.SECONDS, TimeUnit.SECONDS);
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
             throw new IOException("interrupted while reading from process " + pid(), e);
@@ -168,8 +166,8 @@ public final class ChildJvm implements AutoCloseable {
 
     /** Waits for the process to exit. */
     public int exitCode() throws IOException, InterruptedException {
-        if (!awaitExit(TIMEOUT)) {
-            throw new IOException("process " + pid() + " did not exit within " + TIMEOUT.toSeconds() + " s");
+        if (!awaitExit(TestDeadline.DURATION)) {
+            throw new IOException("process " + pid() + " did not exit within " + TestDeadline.SECONDS + " s");
         }
         return process.exitValue();
     }

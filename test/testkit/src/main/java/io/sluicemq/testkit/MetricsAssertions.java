@@ -13,7 +13,6 @@ import java.util.function.Consumer;
  */
 public final class MetricsAssertions {
 
-    private static final Duration TIMEOUT = Duration.ofSeconds(60);
     private static final Duration POLL_INTERVAL = Duration.ofMillis(100);
 
     /** Each collection has its own duration in nanoseconds, which therefore identifies it. */
@@ -28,16 +27,16 @@ public final class MetricsAssertions {
 
     private MetricsAssertions() {}
 
-    /** Like {@link #awaitMetrics(HttpGet, Duration, Consumer)}, with a timeout of one minute. */
+    /** Like {@link #awaitMetrics(HttpGet, Duration, Consumer)}, with the {@link TestDeadline}. */
     public static String awaitMetrics(HttpGet http, Consumer<String> assertion) {
-        return awaitMetrics(http, TIMEOUT, assertion);
+        return awaitMetrics(http, TestDeadline.DURATION, assertion);
     }
 
     /**
      * Scrapes on the calling thread until metrics that were collected after this call satisfy the assertion, and returns
      * them. Fails after the timeout, or at once if a request fails.
      */
-    public static String awaitMetrics(HttpGet http, Duration timeout, Consumer<String> assertion) {
+    static String awaitMetrics(HttpGet http, Duration timeout, Consumer<String> assertion) {
         long deadline = System.nanoTime() + timeout.toNanos();
         AssertionError failure = new AssertionError("the broker has returned only cached metrics for " + timeout);
         while (true) {

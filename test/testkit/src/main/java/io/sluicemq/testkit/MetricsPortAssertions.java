@@ -8,14 +8,12 @@ import java.net.http.HttpClient;
 import java.net.http.HttpRequest;
 import java.net.http.HttpResponse;
 import java.nio.charset.StandardCharsets;
-import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 
 /** Assertions on {@code http.metrics-port} for every kind of process. All requests are unauthenticated. */
 public final class MetricsPortAssertions {
 
-    private static final Duration TIMEOUT = Duration.ofSeconds(60);
     private static final List<String> OTHER_PATHS =
             List.of("/", "/api/overview", "/api/standby", "/health/live", "/health/ready", "/metrics/other");
 
@@ -47,7 +45,7 @@ public final class MetricsPortAssertions {
         List<Socket> idle = new ArrayList<>();
         try (HttpClient http = HttpClient.newHttpClient()) {
             idle.add(new Socket(InetAddress.getLoopbackAddress(), port));
-            idle.getFirst().setSoTimeout((int) TIMEOUT.toMillis());
+            idle.getFirst().setSoTimeout(TestDeadline.MILLIS);
             awaitRegistration(idle.getFirst());
             while (idle.size() < 2 * maxConnections) {
                 idle.add(new Socket(InetAddress.getLoopbackAddress(), port));
@@ -85,7 +83,9 @@ public final class MetricsPortAssertions {
 
     private static HttpResponse<String> get(HttpClient http, int port, String path)
             throws IOException, InterruptedException {
-        return http.send(HttpRequest.newBuilder(URI.create("http://127.0.0.1:" + port + path)).timeout(TIMEOUT).build(),
+        return http.send(
+                HttpRequest.newBuilder(URI.create("http://127.0.0.1:" + port + path)).timeout(TestDeadline.DURATION)
+                        .build(),
                 HttpResponse.BodyHandlers.ofString());
     }
 }

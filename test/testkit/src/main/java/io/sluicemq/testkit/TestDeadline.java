@@ -13,5 +13,16 @@ public final class TestDeadline {
     public static final long NANOS = MILLIS * 1_000_000L;
     public static final Duration DURATION = Duration.ofSeconds(SECONDS);
 
+    /**
+     * For a script or scenario that makes up a whole test. It ends shortly before JUnit's timeout of 300 seconds, so the
+     * test can still stop its processes and report their output.
+     */
+    public static final int WHOLE_TEST_SECONDS = 280;
+    public static final Duration WHOLE_TEST = Duration.ofSeconds(WHOLE_TEST_SECONDS);
+
+    /** For a workload that takes minutes, in a campaign or in a test with {@code @Timeout(WORKLOAD_SECONDS)}. */
+    public static final int WORKLOAD_SECONDS = 900;
+    public static final Duration WORKLOAD = Duration.ofSeconds(WORKLOAD_SECONDS);
+
     private TestDeadline() {}
 }

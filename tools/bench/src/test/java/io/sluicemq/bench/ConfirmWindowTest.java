@@ -3,6 +3,7 @@ package io.sluicemq.bench;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
+import io.sluicemq.testkit.TestDeadline;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Random;
@@ -64,7 +65,7 @@ class ConfirmWindowTest {
         await().during(50, TimeUnit.MILLISECONDS).until(() -> !capacity.isDone());
         confirms.ack(1, false, 0);
 
-        assertThat(capacity.get(10, TimeUnit.SECONDS)).isTrue();
+        assertThat(capacity.get(TestDeadline.SECONDS, TimeUnit.SECONDS)).isTrue();
     }
 
     @Test
@@ -76,7 +77,7 @@ class ConfirmWindowTest {
 
         confirms.stop();
 
-        assertThat(capacity.get(10, TimeUnit.SECONDS)).isFalse();
+        assertThat(capacity.get(TestDeadline.SECONDS, TimeUnit.SECONDS)).isFalse();
     }
 
     @Property(tries = 200)

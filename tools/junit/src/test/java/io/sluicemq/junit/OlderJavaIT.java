@@ -9,7 +9,6 @@ import java.io.IOException;
 import java.net.URI;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
@@ -107,7 +106,7 @@ class OlderJavaIT {
         parent.toHandle().destroyForcibly();
 
         // An orphan stays alive as a zombie where no init process reaps it, but it then has no command.
-        await().atMost(Duration.ofMinutes(2)).until(() -> child.info().command().isEmpty());
+        await().until(() -> child.info().command().isEmpty());
     }
 
     private Process start(String tests, String brokerJava, List<String> classPath, String... options)

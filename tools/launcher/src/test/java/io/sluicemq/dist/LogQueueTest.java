@@ -4,10 +4,10 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.sluicemq.base.Bound;
 import io.sluicemq.base.LogOrigin;
+import io.sluicemq.testkit.TestDeadline;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 
@@ -43,7 +43,7 @@ class LogQueueTest {
 
     private void resume() {
         destination.complete(true);
-        assertThat(queue.awaitWritten(System.nanoTime() + TimeUnit.SECONDS.toNanos(30))).isTrue();
+        assertThat(queue.awaitWritten(System.nanoTime() + TestDeadline.NANOS)).isTrue();
     }
 
     @Test

@@ -5,9 +5,9 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.sluicemq.management.http.route.ApiRequest;
 import io.sluicemq.management.http.route.ApiResponse;
+import io.sluicemq.testkit.TestDeadline;
 import java.io.IOException;
 import java.io.OutputStream;
-import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
@@ -15,7 +15,6 @@ import java.util.Map;
 import java.util.Random;
 import java.util.concurrent.CompletableFuture;
 import org.junit.jupiter.api.Test;
-import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
@@ -54,7 +53,7 @@ class LeaderForwarderTest {
 
         assertThatThrownBy(() -> response.writer().writeTo(disconnected)).isInstanceOf(IOException.class);
 
-        assertThat(ended).succeedsWithin(Duration.ofSeconds(30));
+        assertThat(ended).succeedsWithin(TestDeadline.DURATION);
     }
 
     @Test
@@ -69,7 +68,6 @@ class LeaderForwarderTest {
 
     /** The test's timeout is below the one after which the leader would report the failure anyway. */
     @Test
-    @Timeout(60)
     void shouldReportAnUnreadableBodyToTheWaitingFollower() {
         ApiResponse unreadable = ApiResponse.chunkedJson(_ -> {
             throw new IOException("expected by the test");

@@ -3,6 +3,7 @@ package io.sluicemq.management.metrics;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
+import io.sluicemq.testkit.TestDeadline;
 import java.io.File;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
@@ -112,7 +113,7 @@ class DashboardAndAlertsTest {
                 .start();
         String output = new String(check.getInputStream().readAllBytes(), StandardCharsets.UTF_8);
 
-        assertThat(check.waitFor(30, TimeUnit.SECONDS)).isTrue();
+        assertThat(check.waitFor(TestDeadline.SECONDS, TimeUnit.SECONDS)).isTrue();
         assertThat(check.exitValue()).as(output).isZero();
     }
 }

@@ -2,8 +2,8 @@ package io.sluicemq.cluster.net;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.sluicemq.testkit.TestDeadline;
 import java.net.InetAddress;
-import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.FutureTask;
@@ -65,6 +65,6 @@ class CallerSlotsTest {
 
         slots.release(hostile.getFirst());
 
-        assertThat(turn).succeedsWithin(Duration.ofSeconds(60)).isEqualTo(true);
+        assertThat(turn).succeedsWithin(TestDeadline.DURATION).isEqualTo(true);
     }
 }

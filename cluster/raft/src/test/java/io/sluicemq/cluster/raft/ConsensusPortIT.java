@@ -12,6 +12,7 @@ import io.sluicemq.cluster.storage.StoredMembership;
 import io.sluicemq.store.replica.LogPosition;
 import io.sluicemq.store.replica.Replica;
 import io.sluicemq.store.replica.ReplicaListener;
+import io.sluicemq.testkit.TestDeadline;
 import java.io.IOException;
 import java.net.BindException;
 import java.net.InetAddress;
@@ -68,7 +69,6 @@ import org.junit.jupiter.api.io.TempDir;
 @Tag("full")
 class ConsensusPortIT implements RaftEvents, ReplicaListener {
     private static final String LEADER = "b@1";
-    private static final Duration TIMEOUT = Duration.ofMinutes(1);
 
     private final NodeNetwork network = new NodeNetwork("a", Duration.ofHours(1));
     private final MemberIdentity identity = MemberIdentity.create(UUID.randomUUID(), "a", MemberIdentity.Stage.MEMBER);
@@ -175,7 +175,7 @@ class ConsensusPortIT implements RaftEvents, ReplicaListener {
         try (var log = new StalledLog(identity.memberId())) {
             start(0);
             CompletableFuture<AppendEntriesReplyProto> first = append(entry(1, 0));
-            Awaitility.await().atMost(TIMEOUT).until(() -> member.overlapsLog(entry(1, 0).build()));
+            Awaitility.await().until(() -> member.overlapsLog(entry(1, 0).build()));
 
             assertThat(append(entry(1, 0)).join().getMatchIndex()).isEqualTo(-1);
             assertThat(append(entry(1, 1).clearEntries()).join().getMatchIndex()).isEqualTo(-1);
@@ -208,10 +208,10 @@ class ConsensusPortIT implements RaftEvents, ReplicaListener {
         try (var log = new StalledLog(identity.memberId())) {
             start(0);
             append(entry(2, 1));
-            Awaitility.await().atMost(TIMEOUT).until(() -> !member.overlapsLog(entry(2, 2).build()));
+            Awaitility.await().until(() -> !member.overlapsLog(entry(2, 2).build()));
             var replaced = TermIndexProto.newBuilder().setTerm(2).setIndex(1);
             var heartbeat = append(entry(2, 2).clearEntries().setPreviousLog(replaced));
-            Awaitility.await().atMost(TIMEOUT).until(() -> heartbeat.isDone() || threadsInInterceptor() == 2);
+            Awaitility.await().until(() -> heartbeat.isDone() || threadsInInterceptor() == 2);
 
             assertThat(heartbeat).isNotDone();
             log.release();
@@ -234,7 +234,7 @@ class ConsensusPortIT implements RaftEvents, ReplicaListener {
                 .setCommitIndex(1);
 
         append(entry(1, 0).addCommitInfos(committed).setLeaderCommit(0)).join();
-        Awaitility.await().atMost(TIMEOUT).until(() -> replica.applied().index() == 0);
+        Awaitility.await().until(() -> replica.applied().index() == 0);
         member.maintain();
         assertThat(member.generations().of(identity.memberId())).isZero();
         append(entry(1, 1).addCommitInfos(committed)).join();
@@ -317,7 +317,7 @@ class ConsensusPortIT implements RaftEvents, ReplicaListener {
         if (method.getType().clientSendsOneMessage()) {
             requests.onCompleted();
         }
-        return reply.orTimeout(1, TimeUnit.MINUTES);
+        return reply.orTimeout(TestDeadline.SECONDS, TimeUnit.SECONDS);
     }
 
     @Override

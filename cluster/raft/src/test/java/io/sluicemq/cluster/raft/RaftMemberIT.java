@@ -12,6 +12,7 @@ import io.sluicemq.store.replica.Epoch;
 import io.sluicemq.store.replica.LogPosition;
 import io.sluicemq.store.replica.Replica;
 import io.sluicemq.store.replica.ReplicaListener;
+import io.sluicemq.testkit.TestDeadline;
 import java.io.IOException;
 import java.net.InetSocketAddress;
 import java.nio.file.Path;
@@ -33,7 +34,7 @@ import org.junit.jupiter.api.io.TempDir;
 /** Ratis commits later entries after rejecting one, and commits entries that were created in an earlier term. */
 @Tag("full")
 class RaftMemberIT implements RaftEvents, ReplicaListener, ConsensusLog {
-    private final NodeNetwork network = new NodeNetwork("a", Duration.ofSeconds(30));
+    private final NodeNetwork network = new NodeNetwork("a", TestDeadline.DURATION);
     private final MemberIdentity identity = MemberIdentity.create(UUID.randomUUID(), "a", MemberIdentity.Stage.MEMBER);
     private final List<byte[]> withheld = new CopyOnWriteArrayList<>();
     private final List<IOException> failures = new CopyOnWriteArrayList<>();
@@ -53,7 +54,7 @@ class RaftMemberIT implements RaftEvents, ReplicaListener, ConsensusLog {
         var options = new RaftMember.Options(new InetSocketAddress("127.0.0.1", 0), Duration.ofMillis(500), 1);
         member = new RaftMember(identity, directory, replica, network, options, this);
         member.start();
-        Awaitility.await().atMost(Duration.ofSeconds(30)).until(member::isReadyLeader);
+        Awaitility.await().until(member::isReadyLeader);
         epoch = replica.beginEpoch(this).join();
         withholding = true;
     }
@@ -79,9 +80,9 @@ class RaftMemberIT implements RaftEvents, ReplicaListener, ConsensusLog {
     void shouldNotApplyAnEntryFromAnEarlierTerm() throws IOException {
         commit(createEntry("current"));
         byte[] stale = createEntry("stale");
-        member.transferLeadership(null, Duration.ofSeconds(30));
+        member.transferLeadership(null, TestDeadline.DURATION);
         assertThat(epoch.ended()).isDone();
-        Awaitility.await().atMost(Duration.ofSeconds(30)).until(member::isReadyLeader);
+        Awaitility.await().until(member::isReadyLeader);
         commit(stale);
 
         assertThat(replica.documents()).containsOnlyKeys("current");

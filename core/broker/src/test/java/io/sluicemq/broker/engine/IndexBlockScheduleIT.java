@@ -14,6 +14,7 @@ import io.sluicemq.broker.engine.TestBroker.TestConsumer;
 import io.sluicemq.store.JournalOptions;
 import io.sluicemq.store.disk.Disk;
 import io.sluicemq.store.sim.SimulatedDisk.Loss;
+import io.sluicemq.testkit.TestDeadline;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
@@ -33,7 +34,7 @@ import org.junit.jupiter.api.Timeout;
  * Compares two long queues that share their records with a model, under random schedules. Each action waits only for its
  * own result, so that compaction, checkpoints and the storing of blocks overlap with the next action and with crashes.
  */
-@Timeout(900)
+@Timeout(TestDeadline.WORKLOAD_SECONDS)
 @Tag("full")
 class IndexBlockScheduleIT {
 

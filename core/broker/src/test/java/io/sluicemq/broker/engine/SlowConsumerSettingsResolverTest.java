@@ -19,14 +19,15 @@ import io.sluicemq.broker.settings.AddressSettings;
 import io.sluicemq.broker.settings.SlowConsumerPolicy;
 import io.sluicemq.broker.settings.SlowConsumerTopicRules;
 import io.sluicemq.broker.settings.SlowConsumerTopicRules.TopicRule;
+import io.sluicemq.testkit.CpuTime;
 import io.sluicemq.testkit.LogCapture;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
-import org.junit.jupiter.api.Timeout;
 import org.slf4j.LoggerFactory;
 import org.slf4j.Marker;
 
@@ -112,18 +113,19 @@ class SlowConsumerSettingsResolverTest {
 
     /** Rescanning all bindings on each bind would take minutes. */
     @Test
-    @Timeout(60)
     @Tag("extended")
     void shouldScaleToManyBindingsPerQueue() {
         at.topicRule("stocks.#", count(SlowConsumerPolicy.DELETE, 10));
         String queue = at.subscription(at.client, "stocks.us");
-        for (int i = 0; i < 100_000; i++) {
-            at.bind(queue, "news." + i);
-        }
-        for (int i = 0; i < 1_000; i++) {
-            at.unbind(queue, "stocks.us");
-            at.bind(queue, "stocks.us");
-        }
+        CpuTime.assertAtMost(Duration.ofMinutes(1), () -> {
+            for (int i = 0; i < 100_000; i++) {
+                at.bind(queue, "news." + i);
+            }
+            for (int i = 0; i < 1_000; i++) {
+                at.unbind(queue, "stocks.us");
+                at.bind(queue, "stocks.us");
+            }
+        });
         TestConsumer consumer = at.closingConsumer(at.client, queue, 5);
         at.publish("amq.topic", "news.7", 20);
         at.periods(2);

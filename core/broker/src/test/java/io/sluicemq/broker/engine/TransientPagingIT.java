@@ -15,6 +15,7 @@ import io.sluicemq.broker.engine.TestBroker.TestConsumer;
 import io.sluicemq.broker.observe.metrics.BrokerCounters;
 import io.sluicemq.broker.queue.Queue;
 import io.sluicemq.store.JournalState;
+import io.sluicemq.testkit.TestDeadline;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
@@ -29,7 +30,6 @@ import org.junit.jupiter.params.provider.EnumSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** Paging of messages that do not survive a restart. */
-@Timeout(30)
 @Tag("full")
 class TransientPagingIT {
 
@@ -752,7 +752,7 @@ class TransientPagingIT {
 
     /** While the head is resident, lower priorities stay paged instead of thrashing. */
     @Test
-    @Timeout(value = 30, threadMode = Timeout.ThreadMode.SEPARATE_THREAD)
+    @Timeout(value = TestDeadline.WHOLE_TEST_SECONDS, threadMode = Timeout.ThreadMode.SEPARATE_THREAD)
     void shouldNotThrashWithPrioritiesWhileMemoryIsLow() {
         producer.declaresDurable("held", Map.of());
         producer.declaresDurable("p", Map.of("x-max-priority", 3));

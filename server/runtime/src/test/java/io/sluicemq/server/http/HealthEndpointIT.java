@@ -9,9 +9,9 @@ import com.rabbitmq.client.GetResponse;
 import com.rabbitmq.client.MessageProperties;
 import io.sluicemq.server.InternalBroker;
 import io.sluicemq.testkit.PagingFault;
+import io.sluicemq.testkit.TestDeadline;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.time.Duration;
 import org.awaitility.Awaitility;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -38,7 +38,6 @@ class HealthEndpointIT {
 
     private static HttpTestClient.Response awaitWarnings(HttpTestClient http, boolean present) {
         return Awaitility.await()
-                .atMost(Duration.ofSeconds(30))
                 .until(() -> http.get("/health/ready"), response -> response.json().has("warnings") == present);
     }
 
@@ -95,7 +94,7 @@ class HealthEndpointIT {
                 GetResponse message = consumer.basicGet("q", true);
                 taken += message == null ? 0 : 1;
             }
-            publisher.waitForConfirmsOrDie(30_000);
+            publisher.waitForConfirmsOrDie(TestDeadline.MILLIS);
             awaitWarnings(http, false);
         }
     }

@@ -9,6 +9,7 @@ import com.rabbitmq.client.ConnectionFactory;
 import com.rabbitmq.client.GetResponse;
 import io.sluicemq.api.users.AdminRole;
 import io.sluicemq.server.InternalBroker;
+import io.sluicemq.testkit.TestDeadline;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -76,7 +77,7 @@ final class HistoryFixture implements AutoCloseable {
     }
 
     boolean confirmed() throws Exception {
-        return channel.waitForConfirms(60_000);
+        return channel.waitForConfirms(TestDeadline.MILLIS);
     }
 
     List<String> drain(String queue) throws IOException {

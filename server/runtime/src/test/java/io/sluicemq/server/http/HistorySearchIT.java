@@ -9,12 +9,12 @@ import static org.awaitility.Awaitility.await;
 
 import com.rabbitmq.client.Channel;
 import io.sluicemq.store.JournalBackup;
+import io.sluicemq.testkit.TestDeadline;
 import java.io.DataOutputStream;
 import java.net.InetAddress;
 import java.net.Socket;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.time.Duration;
 import java.util.HexFormat;
 import java.util.List;
 import java.util.Map;
@@ -152,14 +152,14 @@ class HistorySearchIT {
             sender.declare("q", Map.of());
             sender.send("q", "linked");
 
-            await().atMost(Duration.ofMinutes(1)).untilAsserted(() -> assertThat(steps(sender.trace("linked")))
+            await().untilAsserted(() -> assertThat(steps(sender.trace("linked")))
                     .containsExactly("sent", "enqueued q", "delivered q", "removed q acknowledged"));
             assertThat(sender.trace("linked").findValuesAsString("client").getLast()).contains("away");
             assertThat(steps(fixture.trace("linked"))).containsExactly("sent", "enqueued q");
             assertThat(fixture.trace("linked").findValue("client").asString()).contains("user peer");
 
             sender.replay("q", "{}");
-            await().atMost(Duration.ofMinutes(1)).until(() -> fixture.channel.messageCount("q") == 2);
+            await().until(() -> fixture.channel.messageCount("q") == 2);
         }
     }
 
@@ -183,7 +183,7 @@ class HistorySearchIT {
 
     private void publishOverMqtt(String topic) throws Exception {
         try (Socket socket = new Socket(InetAddress.getLoopbackAddress(), fixture.broker.amqpPort())) {
-            socket.setSoTimeout(60_000);
+            socket.setSoTimeout(TestDeadline.MILLIS);
             var out = new DataOutputStream(socket.getOutputStream());
             out.write(HexFormat.of().parseHex("101b00044d51545404c20000")); // CONNECT
             for (String field : List.of("c", "guest", "guest")) {

@@ -10,6 +10,8 @@ import io.sluicemq.api.users.AdminRole;
 import io.sluicemq.metadata.config.LimitConfigKeys;
 import io.sluicemq.metadata.config.listener.HttpConfigKeys;
 import io.sluicemq.server.InternalBroker;
+import io.sluicemq.testkit.ShortWait;
+import io.sluicemq.testkit.TestDeadline;
 import java.io.BufferedReader;
 import java.io.IOException;
 import java.io.InputStreamReader;
@@ -66,7 +68,7 @@ class HttpAccessIT {
     private static String raw(String request) throws IOException {
         URI uri = URI.create(broker.httpUri().orElseThrow());
         try (Socket socket = new Socket(uri.getHost(), uri.getPort())) {
-            socket.setSoTimeout(20_000);
+            socket.setSoTimeout(TestDeadline.MILLIS);
             OutputStream out = socket.getOutputStream();
             out.write(request.getBytes(StandardCharsets.ISO_8859_1));
             out.flush();
@@ -249,7 +251,7 @@ class HttpAccessIT {
     void shouldDisconnectSlowRequest() throws Exception {
         URI uri = URI.create(broker.httpUri().orElseThrow());
         try (Socket socket = new Socket(uri.getHost(), uri.getPort())) {
-            socket.setSoTimeout(100);
+            socket.setSoTimeout(ShortWait.millis(100));
             OutputStream out = socket.getOutputStream();
             out.write("GET /api/overview HTTP/1.1\r\nHost: 127.0.0.1\r\nX-Slow: ".getBytes(StandardCharsets.US_ASCII));
             long begun = System.nanoTime();

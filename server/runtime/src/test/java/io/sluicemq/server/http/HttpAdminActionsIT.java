@@ -10,6 +10,7 @@ import com.rabbitmq.client.ConnectionFactory;
 import com.rabbitmq.client.GetResponse;
 import com.rabbitmq.client.ShutdownSignalException;
 import io.sluicemq.server.InternalBroker;
+import io.sluicemq.testkit.TestDeadline;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
 import java.util.Base64;
@@ -133,7 +134,7 @@ class HttpAdminActionsIT {
         for (String body : bodies) {
             channel.basicPublish("", queue, new BasicProperties.Builder().deliveryMode(2).build(), bytes(body));
         }
-        channel.waitForConfirmsOrDie(10_000);
+        channel.waitForConfirmsOrDie(TestDeadline.MILLIS);
     }
 
     private static byte[] bytes(String text) {
@@ -355,7 +356,7 @@ class HttpAdminActionsIT {
         channel.basicConsume("q", true,
                 (tag, delivery) -> received.add(new String(delivery.getBody(), StandardCharsets.UTF_8)), tag -> {});
         publish("q", "before");
-        assertThat(received.poll(10, TimeUnit.SECONDS)).isEqualTo("before");
+        assertThat(received.poll(TestDeadline.SECONDS, TimeUnit.SECONDS)).isEqualTo("before");
 
         assertThat(http.post("/api/queues/%2F/q/pause", "{}").status()).isEqualTo(204);
         publish("q", "during");
@@ -369,7 +370,7 @@ class HttpAdminActionsIT {
         assertThat(received).isEmpty();
 
         assertThat(http.post("/api/queues/%2F/q/resume", "{}").status()).isEqualTo(204);
-        assertThat(received.poll(10, TimeUnit.SECONDS)).isEqualTo("during");
+        assertThat(received.poll(TestDeadline.SECONDS, TimeUnit.SECONDS)).isEqualTo("during");
     }
 
     @Test
@@ -382,7 +383,8 @@ class HttpAdminActionsIT {
                 .send("DELETE", "/api/connections/" + HttpTestClient.encoded(name), null, "X-Reason", "moving house")
                 .status()).isEqualTo(204);
 
-        assertThat(closed.get(10, TimeUnit.SECONDS).getMessage()).contains("reply-code=320").contains("moving house");
+        assertThat(closed.get(TestDeadline.SECONDS, TimeUnit.SECONDS).getMessage()).contains("reply-code=320")
+                .contains("moving house");
         await().until(
                 () -> http.get("/api/overview").json().path("object_totals").path("connections").asInt() == 0);
         assertThat(http.get("/api/events?kind=connection_forced").json().get(0).path("text").asString())
@@ -414,7 +416,7 @@ class HttpAdminActionsIT {
         assertThat(http.get("/api/queues/%2F/small.q").json().path("limits").path("policy").asString())
                 .isEqualTo("block");
 
-        channel.waitForConfirmsOrDie(10_000);
+        channel.waitForConfirmsOrDie(TestDeadline.MILLIS);
         assertThat(http.get("/api/why").json().path("addresses")).isEmpty();
         assertThat(http.put("/api/address-settings/a", "{\"max-size-massages\":1}").reason())
                 .contains("did you mean 'max-size-messages'?");

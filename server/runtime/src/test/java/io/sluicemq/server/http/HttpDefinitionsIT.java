@@ -6,6 +6,7 @@ import com.rabbitmq.client.Channel;
 import com.rabbitmq.client.Connection;
 import com.rabbitmq.client.ConnectionFactory;
 import io.sluicemq.server.InternalBroker;
+import io.sluicemq.testkit.TestDeadline;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -67,7 +68,7 @@ class HttpDefinitionsIT {
     private static Connection connect(InternalBroker to, String user) throws Exception {
         ConnectionFactory factory = new ConnectionFactory();
         factory.setUri(to.amqpUri(user, user + "-secret", "shop"));
-        factory.setHandshakeTimeout(120_000);
+        factory.setHandshakeTimeout(TestDeadline.MILLIS);
         return factory.newConnection();
     }
 

@@ -9,6 +9,7 @@ import com.rabbitmq.client.ConnectionFactory;
 import com.rabbitmq.client.ShutdownSignalException;
 import io.sluicemq.security.HashedPassword;
 import io.sluicemq.server.InternalBroker;
+import io.sluicemq.testkit.TestDeadline;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -62,7 +63,7 @@ class HttpGroupsIT {
     private Connection connect() throws Exception {
         var factory = new ConnectionFactory();
         factory.setUri(broker.amqpUri("ann", password, "/"));
-        factory.setHandshakeTimeout(60_000);
+        factory.setHandshakeTimeout(TestDeadline.MILLIS);
         factory.setAutomaticRecoveryEnabled(false);
         return factory.newConnection();
     }
@@ -92,7 +93,8 @@ class HttpGroupsIT {
         assertThat(admin.put("/api/users/ann", "{\"groups\": [\"missing\"]}").status()).isEqualTo(404);
         put("users/ann", "{'groups': []}");
 
-        assertThat(closed.get(1, TimeUnit.MINUTES)).hasMessageContaining("access to vhost '/' refused");
+        assertThat(closed.get(TestDeadline.SECONDS, TimeUnit.SECONDS))
+                .hasMessageContaining("access to vhost '/' refused");
     }
 
     @Test

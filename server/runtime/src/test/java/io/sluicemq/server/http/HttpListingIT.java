@@ -7,6 +7,7 @@ import com.rabbitmq.client.Connection;
 import com.rabbitmq.client.ConnectionFactory;
 import com.rabbitmq.client.MessageProperties;
 import io.sluicemq.server.InternalBroker;
+import io.sluicemq.testkit.TestDeadline;
 import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
 import java.util.List;
@@ -47,7 +48,7 @@ class HttpListingIT {
             channel.basicPublish("", "orders", MessageProperties.PERSISTENT_TEXT_PLAIN, new byte[100]);
         }
         channel.basicPublish("", "many.03", null, "held".getBytes(StandardCharsets.UTF_8));
-        channel.waitForConfirmsOrDie(10_000);
+        channel.waitForConfirmsOrDie(TestDeadline.MILLIS);
     }
 
     @AfterAll

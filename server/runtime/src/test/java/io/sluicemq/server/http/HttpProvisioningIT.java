@@ -6,6 +6,7 @@ import com.rabbitmq.client.Connection;
 import com.rabbitmq.client.ConnectionFactory;
 import io.sluicemq.api.users.AdminRole;
 import io.sluicemq.server.InternalBroker;
+import io.sluicemq.testkit.TestDeadline;
 import java.net.URLDecoder;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
@@ -53,7 +54,7 @@ class HttpProvisioningIT {
         factory.setUri(broker.amqpUri());
         factory.setUsername(user);
         factory.setPassword(password);
-        factory.setHandshakeTimeout(120_000);
+        factory.setHandshakeTimeout(TestDeadline.MILLIS);
         return factory.newConnection();
     }
 

@@ -7,8 +7,8 @@ import com.rabbitmq.client.Channel;
 import com.rabbitmq.client.Connection;
 import com.rabbitmq.client.ConnectionFactory;
 import io.sluicemq.server.InternalBroker;
+import io.sluicemq.testkit.TestDeadline;
 import java.nio.file.Path;
-import java.time.Duration;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.Tag;
@@ -55,7 +55,7 @@ class HttpStreamsIT {
     private static Connection connect(InternalBroker broker) throws Exception {
         ConnectionFactory factory = new ConnectionFactory();
         factory.setUri(broker.amqpUri());
-        factory.setHandshakeTimeout(120_000);
+        factory.setHandshakeTimeout(TestDeadline.MILLIS);
         return factory.newConnection();
     }
 
@@ -68,11 +68,11 @@ class HttpStreamsIT {
             channel.basicPublish("", "s", null, new byte[100]);
         }
         channel.waitForConfirmsOrDie();
-        assertThat(received.await(1, TimeUnit.MINUTES)).isTrue();
+        assertThat(received.await(TestDeadline.SECONDS, TimeUnit.SECONDS)).isTrue();
     }
 
     private static void awaitFirstOffset(HttpTestClient admin, long offset) {
-        await().atMost(Duration.ofMinutes(1)).untilAsserted(
+        await().untilAsserted(
                 () -> assertThat(admin.get(STREAM).json().at("/stream/first_offset").asLong()).isEqualTo(offset));
     }
 }

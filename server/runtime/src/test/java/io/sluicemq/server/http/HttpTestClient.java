@@ -3,6 +3,7 @@ package io.sluicemq.server.http;
 import io.sluicemq.server.InternalBroker;
 import io.sluicemq.testkit.MetricsAssertions;
 import io.sluicemq.testkit.OpenApiValidator;
+import io.sluicemq.testkit.TestDeadline;
 import java.io.IOException;
 import java.net.URI;
 import java.net.URLEncoder;
@@ -10,7 +11,6 @@ import java.net.http.HttpClient;
 import java.net.http.HttpRequest;
 import java.net.http.HttpResponse;
 import java.nio.charset.StandardCharsets;
-import java.time.Duration;
 import java.util.Base64;
 import java.util.function.Consumer;
 import tools.jackson.databind.JsonNode;
@@ -30,7 +30,7 @@ final class HttpTestClient implements AutoCloseable {
         }
     }
 
-    private final HttpClient client = HttpClient.newBuilder().connectTimeout(Duration.ofSeconds(10)).build();
+    private final HttpClient client = HttpClient.newBuilder().connectTimeout(TestDeadline.DURATION).build();
     private final String base;
     private String user = "guest";
     private String password = "guest";
@@ -88,7 +88,7 @@ final class HttpTestClient implements AutoCloseable {
 
     Response send(String method, String path, String json, String... headers) {
         HttpRequest.Builder request = HttpRequest.newBuilder(URI.create(base + path))
-                .timeout(Duration.ofSeconds(60))
+                .timeout(TestDeadline.DURATION)
                 .method(method, json == null
                         ? HttpRequest.BodyPublishers.noBody()
                         : HttpRequest.BodyPublishers.ofString(json));

@@ -160,7 +160,7 @@ class MessageFatesIT {
 
     private void compare() {
         for (String queue : List.of("work", "expiring", "short", "idle", "dead")) {
-            await().atMost(Duration.ofMinutes(1)).pollDelay(Duration.ZERO)
+            await().pollDelay(Duration.ZERO)
                     .until(() -> fixture.channel.messageCount(queue) == in(queue).size());
         }
         Set<String> traced = new HashSet<>();

@@ -15,7 +15,6 @@ import io.sluicemq.broker.settings.AddressSettings;
 import io.sluicemq.testkit.LogCapture;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.time.Duration;
 import java.util.List;
 import java.util.Map;
 import java.util.regex.Pattern;
@@ -133,7 +132,7 @@ class MessageHistoryIT {
         assertThat(shared.drain("late")).containsExactly("after");
         shared.set("late", "{^history-max-age^:^none^}");
         shared.set("late", "{^history-max-age^:^2h^}");
-        await().atMost(Duration.ofMinutes(1)).until(() -> shared.trace("after").path("incomplete").isEmpty());
+        await().until(() -> shared.trace("after").path("incomplete").isEmpty());
         assertThat(shared.trace("after").path("traces")).isEmpty();
     }
 
@@ -214,14 +213,14 @@ class MessageHistoryIT {
 
             sendAndPurge(own, 20);
             own.set("#", "{^history-max-size^:^1MiB^}");
-            await().atMost(Duration.ofMinutes(1)).untilAsserted(() -> {
+            await().untilAsserted(() -> {
                 JsonNode preview = own.replay("q", "{^preview^:true}");
                 assertThat(preview.path("processed").asInt()).isEqualTo(6);
                 assertThat(preview.path("reason").asString()).contains("is not in the history");
             });
             own.send("q", "newest");
             own.set("#", "{^history-max-age^:^1s^}");
-            await().atMost(Duration.ofMinutes(1)).until(() -> own.trace("newest").path("traces").isEmpty());
+            await().until(() -> own.trace("newest").path("traces").isEmpty());
             assertThat(own.trace("newest").path("incomplete")).isNotEmpty();
             own.set("#", "{^history-max-age^:^1h^}");
             long since = System.currentTimeMillis();

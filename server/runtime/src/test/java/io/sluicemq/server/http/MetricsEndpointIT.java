@@ -8,9 +8,9 @@ import com.rabbitmq.client.ConnectionFactory;
 import com.rabbitmq.client.GetResponse;
 import com.rabbitmq.client.MessageProperties;
 import io.sluicemq.server.InternalBroker;
+import io.sluicemq.testkit.TestDeadline;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.time.Duration;
 import org.awaitility.Awaitility;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -54,7 +54,7 @@ class MetricsEndpointIT {
             for (int i = 0; i < 200; i++) {
                 channel.basicPublish("", "orders", MessageProperties.PERSISTENT_BASIC, new byte[1_000]);
             }
-            channel.waitForConfirmsOrDie(30_000);
+            channel.waitForConfirmsOrDie(TestDeadline.MILLIS);
             for (int i = 0; i < 4; i++) {
                 channel.basicAck(channel.basicGet("orders", false).getEnvelope().getDeliveryTag(), false);
             }
@@ -139,7 +139,7 @@ class MetricsEndpointIT {
                 GetResponse message = channel.basicGet("full", true);
                 taken += message == null ? 0 : 1;
             }
-            channel.waitForConfirmsOrDie(30_000);
+            channel.waitForConfirmsOrDie(TestDeadline.MILLIS);
 
             http.awaitMetrics(after -> {
                 assertThat(after.value("sluicemq_producers_blocked")).isZero();
@@ -176,7 +176,7 @@ class MetricsEndpointIT {
                     channel.basicPublish("", queue, null, new byte[10]);
                 }
             }
-            assertThat(channel.waitForConfirms(30_000)).isFalse();
+            assertThat(channel.waitForConfirms(TestDeadline.MILLIS)).isFalse();
 
             http.awaitMetrics(scrape -> {
                 assertThat(scrape.value("sluicemq_messages_refused_total")).isEqualTo(2);
@@ -207,7 +207,7 @@ class MetricsEndpointIT {
             // The rankings by rate and by age depend on timing. The ranking by length gets at least two of the five
             // series: the longest queue, and the first by name of those with 19 messages.
             channel.basicPublish("", "q.199", null, new byte[10]);
-            channel.waitForConfirmsOrDie(30_000);
+            channel.waitForConfirmsOrDie(TestDeadline.MILLIS);
 
             http.awaitMetrics(scrape -> {
                 assertThat(scrape.value("sluicemq_messages_published_total")).isEqualTo(1_901);
@@ -253,11 +253,11 @@ class MetricsEndpointIT {
                 HttpTestClient http = new HttpTestClient(broker)) {
             // Every collection has its own duration, so two scrapes agree only if the second came from the cache.
             String duration = "sluicemq_scrape_duration_seconds";
-            Awaitility.await().atMost(Duration.ofSeconds(30))
+            Awaitility.await()
                     .until(() -> scrape(http).value(duration) == scrape(http).value(duration));
 
             double cached = scrape(http).value(duration);
-            Awaitility.await().atMost(Duration.ofSeconds(30)).until(() -> scrape(http).value(duration) != cached);
+            Awaitility.await().until(() -> scrape(http).value(duration) != cached);
         }
     }
 

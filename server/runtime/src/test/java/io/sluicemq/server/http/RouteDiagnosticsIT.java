@@ -7,9 +7,9 @@ import com.rabbitmq.client.Channel;
 import com.rabbitmq.client.Connection;
 import com.rabbitmq.client.ConnectionFactory;
 import io.sluicemq.server.InternalBroker;
+import io.sluicemq.testkit.TestDeadline;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.time.Duration;
 import java.util.List;
 import java.util.Map;
 import org.junit.jupiter.api.AfterAll;
@@ -111,7 +111,7 @@ class RouteDiagnosticsIT {
         channel.basicPublish("shop", "stock.low", null, new byte[1]);
 
         for (String subject : List.of("shop", "stock.low")) {
-            await().atMost(Duration.ofSeconds(60)).untilAsserted(() -> {
+            await().untilAsserted(() -> {
                 JsonNode why = monitor.get("/api/why?subject=" + subject).json();
                 assertThat(why.at("/addresses/0/waiting").toString()).contains("till");
                 assertThat(why.at("/reached/0/queues").toString()).contains("tight");
@@ -131,7 +131,7 @@ class RouteDiagnosticsIT {
             channel.basicPublish("amq.direct", "key" + i, null, new byte[1]);
         }
         channel.basicPublish("amq.direct", "key19", null, new byte[1]); // a cached route
-        channel.waitForConfirmsOrDie(60_000);
+        channel.waitForConfirmsOrDie(TestDeadline.MILLIS);
 
         assertThat(monitor.get("/api/exchanges/%2F/amq.direct").json().at("/message_stats/publish_in").asInt())
                 .isEqualTo(21);

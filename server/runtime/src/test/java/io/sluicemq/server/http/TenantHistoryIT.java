@@ -10,7 +10,7 @@ import io.sluicemq.api.users.AdminRole;
 import io.sluicemq.broker.settings.AddressFullPolicy;
 import io.sluicemq.server.AddressOptions;
 import io.sluicemq.server.InternalBroker;
-import java.time.Duration;
+import io.sluicemq.testkit.TestDeadline;
 import java.util.Set;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
@@ -48,10 +48,10 @@ class TenantHistoryIT {
             channel.confirmSelect();
             channel.basicPublish("", "payroll", null, new byte[1]);
             channel.basicPublish("", "payroll", null, new byte[1]);
-            await().atMost(Duration.ofSeconds(30))
+            await()
                     .until(() -> !admin.get("/api/why/history").json().at("/episodes/0/causes").isEmpty());
             admin.delete("/api/queues/%2F/payroll/contents");
-            channel.waitForConfirmsOrDie(30_000);
+            channel.waitForConfirmsOrDie(TestDeadline.MILLIS);
         }
     }
 

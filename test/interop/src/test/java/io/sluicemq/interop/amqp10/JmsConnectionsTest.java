@@ -1,6 +1,5 @@
 package io.sluicemq.interop.amqp10;
 
-import static io.sluicemq.interop.amqp10.QpidJmsClient.TIMEOUT_MILLIS;
 import static io.sluicemq.interop.amqp10.QpidJmsClient.receive;
 import static io.sluicemq.interop.amqp10.QpidJmsClient.send;
 import static io.sluicemq.interop.amqp10.QpidJmsClient.text;
@@ -17,6 +16,7 @@ import io.sluicemq.interop.lab.InteropExtension;
 import io.sluicemq.interop.lab.InteropFixture;
 import io.sluicemq.interop.lab.Spec;
 import io.sluicemq.testkit.TcpProxy;
+import io.sluicemq.testkit.TestDeadline;
 import jakarta.jms.Connection;
 import jakarta.jms.ConnectionFactory;
 import jakarta.jms.DeliveryMode;
@@ -33,7 +33,6 @@ import jakarta.jms.Queue;
 import jakarta.jms.Session;
 import jakarta.jms.Topic;
 import java.nio.file.Path;
-import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -204,7 +203,7 @@ class JmsConnectionsTest {
             }
         });
         BulkQueueFiller.publish(lab, queue.getQueueName(), TINY_MESSAGES);
-        await().atMost(Duration.ofSeconds(60)).until(() -> got.get() == TINY_MESSAGES || !wrong.isEmpty());
+        await().until(() -> got.get() == TINY_MESSAGES || !wrong.isEmpty());
         assertThat(wrong).isEmpty();
     }
 
@@ -228,18 +227,18 @@ class JmsConnectionsTest {
             transacted.createProducer().send(queue, "kept");
             transacted.commit();
             JMSConsumer consumer = transacted.createConsumer(queue);
-            Message text = consumer.receive(TIMEOUT_MILLIS);
+            Message text = consumer.receive(TestDeadline.MILLIS);
             assertThat(text.getBody(String.class)).isEqualTo("text");
             assertThat(text.getIntProperty("a")).isEqualTo(1);
             assertThat(text.getJMSPriority()).isEqualTo(6);
-            assertThat(consumer.receiveBody(byte[].class, TIMEOUT_MILLIS)).containsExactly(1, 2);
+            assertThat(consumer.receiveBody(byte[].class, TestDeadline.MILLIS)).containsExactly(1, 2);
             transacted.rollback();
-            assertThat(consumer.receiveBody(String.class, TIMEOUT_MILLIS)).isEqualTo("text");
-            assertThat(consumer.receiveBody(byte[].class, TIMEOUT_MILLIS)).containsExactly(1, 2);
-            assertThat(consumer.receiveBody(String.class, TIMEOUT_MILLIS)).isEqualTo("kept");
+            assertThat(consumer.receiveBody(String.class, TestDeadline.MILLIS)).isEqualTo("text");
+            assertThat(consumer.receiveBody(byte[].class, TestDeadline.MILLIS)).containsExactly(1, 2);
+            assertThat(consumer.receiveBody(String.class, TestDeadline.MILLIS)).isEqualTo("kept");
             transacted.commit();
             assertThat(consumer.receiveNoWait()).isNull();
-            assertThat(subscriber.receiveBody(Map.class, TIMEOUT_MILLIS).get("k")).isEqualTo(5);
+            assertThat(subscriber.receiveBody(Map.class, TestDeadline.MILLIS).get("k")).isEqualTo(5);
             BlockingQueue<String> completed = new LinkedBlockingQueue<>();
             context.createProducer().setAsync(new jakarta.jms.CompletionListener() {
                 @Override
@@ -252,7 +251,7 @@ class JmsConnectionsTest {
                     completed.add(exception.toString());
                 }
             }).send(queue, "async");
-            assertThat(completed.poll(TIMEOUT_MILLIS, TimeUnit.MILLISECONDS)).isEqualTo("done");
+            assertThat(completed.poll(TestDeadline.MILLIS, TimeUnit.MILLISECONDS)).isEqualTo("done");
         }
     }
 
@@ -268,7 +267,7 @@ class JmsConnectionsTest {
             problems = QpidJmsClient.problems(connection);
             connection.createSession().createConsumer(new JmsQueue("orders"));
         }
-        JMSException problem = problems.poll(TIMEOUT_MILLIS, TimeUnit.MILLISECONDS);
+        JMSException problem = problems.poll(TestDeadline.MILLIS, TimeUnit.MILLISECONDS);
         assertThat(problem).isNotNull();
         assertThat(problem.getMessage()).contains("amqp:connection:forced");
         connection.close();

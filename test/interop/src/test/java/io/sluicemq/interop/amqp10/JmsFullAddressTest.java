@@ -17,6 +17,7 @@ import io.sluicemq.interop.lab.InteropExtension;
 import io.sluicemq.interop.lab.InteropFixture;
 import io.sluicemq.interop.lab.Spec;
 import io.sluicemq.server.AddressOptions;
+import io.sluicemq.testkit.TestDeadline;
 import jakarta.jms.BytesMessage;
 import jakarta.jms.CompletionListener;
 import jakarta.jms.Connection;
@@ -101,7 +102,7 @@ class JmsFullAddressTest {
         }
 
         void shouldFinish() throws InterruptedException {
-            thread.join(QpidJmsClient.TIMEOUT_MILLIS);
+            thread.join(TestDeadline.MILLIS);
             assertThat(failure.get()).isNull();
             assertThat(thread.isAlive()).as("still sending after %s", sent()).isFalse();
         }
@@ -282,7 +283,7 @@ class JmsFullAddressTest {
                 sendings.add(BackgroundSender.start(connection.createSession(), queue, deliveryMode, each, bytes));
             }
         }
-        await().atMost(Duration.ofSeconds(20)).untilAsserted(() -> assertThat(lab.address(queue.getQueueName()))
+        await().untilAsserted(() -> assertThat(lab.address(queue.getQueueName()))
                 .satisfies(state -> assertThat(state.usedBytes()).isGreaterThan(limit * 3 / 4))
                 .satisfies(state -> assertThat(linksOf(state)).hasSize(links)));
         long parked = lab.counters().parkedMessages();
@@ -416,7 +417,7 @@ class JmsFullAddressTest {
                     BackgroundSender.start(connection.createSession(), queue, deliveryMode, MESSAGES, BODY_BYTES);
             awaitFull(lab, queue);
             connection.close();
-            sending.thread.join(QpidJmsClient.TIMEOUT_MILLIS);
+            sending.thread.join(TestDeadline.MILLIS);
             assertThat(sending.failure.get()).isInstanceOf(JMSException.class);
             assertThat(lab.drain(queue.getQueueName())).hasSize(LIMIT);
         }

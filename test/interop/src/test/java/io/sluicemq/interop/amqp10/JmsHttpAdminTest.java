@@ -6,6 +6,7 @@ import static org.awaitility.Awaitility.await;
 import io.sluicemq.broker.settings.AddressFullPolicy;
 import io.sluicemq.server.AddressOptions;
 import io.sluicemq.server.InternalBroker;
+import io.sluicemq.testkit.TestDeadline;
 import jakarta.jms.Connection;
 import jakarta.jms.JMSContext;
 import jakarta.jms.JMSException;
@@ -62,7 +63,7 @@ class JmsHttpAdminTest {
             assertThat(ask(broker, "POST", "/api/exchanges/%2F/amq.default/publish",
                     "{\"routing_key\":\"waits\",\"payload\":\"hello\",\"properties\":{\"content_type\":\"text/plain\"}}"))
                     .contains("\"routed\":true");
-            assertThat(context.createConsumer(context.createQueue("orders")).receive(10_000)
+            assertThat(context.createConsumer(context.createQueue("orders")).receive(TestDeadline.MILLIS)
                     .getBody(String.class)).isEqualTo("two espressos");
         }
     }
@@ -97,7 +98,7 @@ class JmsHttpAdminTest {
             ask(broker, "DELETE", "/api/connections/"
                     + java.net.URLEncoder.encode(name, StandardCharsets.UTF_8).replace("+", "%20"), "");
 
-            assertThat(reported.get(20, TimeUnit.SECONDS)).contains("closed by an operator");
+            assertThat(reported.get(TestDeadline.SECONDS, TimeUnit.SECONDS)).contains("closed by an operator");
         }
     }
 }

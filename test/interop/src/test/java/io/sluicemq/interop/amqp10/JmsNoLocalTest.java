@@ -18,12 +18,10 @@ import org.apache.qpid.jms.JmsConnectionFactory;
 import org.apache.qpid.jms.JmsTopic;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
-import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.condition.DisabledIfSystemProperty;
 import org.junit.jupiter.api.io.TempDir;
 
 /** No-local on a durable subscription, with paging and across a restart. */
-@Timeout(60)
 @DisabledIfSystemProperty(named = "interop.uri", matches = ".+", disabledReason = "restarts the broker")
 @Tag("full")
 class JmsNoLocalTest {

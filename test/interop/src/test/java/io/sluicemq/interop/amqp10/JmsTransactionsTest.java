@@ -17,6 +17,7 @@ import io.sluicemq.interop.lab.InteropFixture;
 import io.sluicemq.interop.lab.Spec;
 import io.sluicemq.server.AddressOptions;
 import io.sluicemq.testkit.TcpProxy;
+import io.sluicemq.testkit.TestDeadline;
 import jakarta.jms.Connection;
 import jakarta.jms.DeliveryMode;
 import jakarta.jms.JMSException;
@@ -213,7 +214,7 @@ class JmsTransactionsTest {
             });
             lab.awaitParked(1);
             proxy.reset();
-            committing.join(QpidJmsClient.TIMEOUT_MILLIS);
+            committing.join(TestDeadline.MILLIS);
             assertThat(committing.isAlive()).isFalse();
             lab.awaitParked(0);
         }

@@ -23,13 +23,11 @@ import java.util.concurrent.Semaphore;
 import org.apache.qpid.jms.JmsConnectionFactory;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
-import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.condition.DisabledIfSystemProperty;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** Consumers with their clients' default prefetch hold more unacknowledged bytes than the broker has heap. */
-@Timeout(120)
 @DisabledIfSystemProperty(named = "interop.uri", matches = ".+", disabledReason = "needs a broker with a small heap")
 @Tag("extended")
 class LargePrefetchTest {

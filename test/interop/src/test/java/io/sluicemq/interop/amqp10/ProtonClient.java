@@ -3,6 +3,7 @@ package io.sluicemq.interop.amqp10;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.sluicemq.interop.lab.InteropFixture;
+import io.sluicemq.testkit.TestDeadline;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
@@ -20,9 +21,6 @@ import org.apache.qpid.protonj2.client.exceptions.ClientException;
 /** Common protonj2-client operations for tests. */
 final class ProtonClient {
 
-    /** The timeout for an expected event, in milliseconds. */
-    static final long TIMEOUT_MILLIS = 10_000;
-
     /** How long to wait before concluding that no message arrives, in milliseconds. */
     static final long QUIET_MILLIS = 150;
 
@@ -31,10 +29,10 @@ final class ProtonClient {
     /** Returns options with the test user's credentials and a timeout of {@link #TIMEOUT_MILLIS}. */
     static ConnectionOptions options(InteropFixture lab) {
         return new ConnectionOptions().user(lab.broker().user()).password(lab.broker().password())
-                .openTimeout(TIMEOUT_MILLIS)
+                .openTimeout(TestDeadline.MILLIS)
                 // No request timeout: the client's timer closes the transaction coordinator even after a success.
-                .sendTimeout(TIMEOUT_MILLIS).drainTimeout(TIMEOUT_MILLIS)
-                .closeTimeout(TIMEOUT_MILLIS);
+                .sendTimeout(TestDeadline.MILLIS).drainTimeout(TestDeadline.MILLIS)
+                .closeTimeout(TestDeadline.MILLIS);
     }
 
     /** Returns a client that is closed after the test. A null container ID is generated. */
@@ -69,7 +67,7 @@ final class ProtonClient {
     /** Sends durable text messages, waiting for each to be accepted. */
     static void send(Sender sender, String... texts) throws ClientException {
         for (String text : texts) {
-            sender.send(Message.create(text).durable(true)).awaitAccepted(TIMEOUT_MILLIS, TimeUnit.MILLISECONDS);
+            sender.send(Message.create(text).durable(true)).awaitAccepted(TestDeadline.MILLIS, TimeUnit.MILLISECONDS);
         }
     }
 
@@ -82,8 +80,8 @@ final class ProtonClient {
 
     /** The next delivery, which must come soon. */
     static Delivery receive(Receiver receiver) throws ClientException {
-        Delivery delivery = receiver.receive(TIMEOUT_MILLIS, TimeUnit.MILLISECONDS);
-        assertThat(delivery).as("a delivery within %s ms", TIMEOUT_MILLIS).isNotNull();
+        Delivery delivery = receiver.receive(TestDeadline.MILLIS, TimeUnit.MILLISECONDS);
+        assertThat(delivery).as("a delivery within %s ms", TestDeadline.MILLIS).isNotNull();
         return delivery;
     }
 

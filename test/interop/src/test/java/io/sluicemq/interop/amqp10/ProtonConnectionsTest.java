@@ -1,6 +1,5 @@
 package io.sluicemq.interop.amqp10;
 
-import static io.sluicemq.interop.amqp10.ProtonClient.TIMEOUT_MILLIS;
 import static io.sluicemq.interop.amqp10.ProtonClient.receive;
 import static io.sluicemq.interop.amqp10.ProtonClient.send;
 import static io.sluicemq.interop.amqp10.ProtonClient.text;
@@ -16,6 +15,7 @@ import io.sluicemq.interop.lab.DisabledOnRabbitMq;
 import io.sluicemq.interop.lab.InteropExtension;
 import io.sluicemq.interop.lab.InteropFixture;
 import io.sluicemq.interop.lab.Spec;
+import io.sluicemq.testkit.TestDeadline;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -103,7 +103,7 @@ class ProtonConnectionsTest {
                 .disconnectedHandler((it, event) -> ends.add(event.failureCause().toString())));
         String queue = ProtonClient.queue(lab);
         Receiver receiver = connection.openReceiver(queue);
-        await().pollInterval(Duration.ofMillis(50)).during(Duration.ofSeconds(3)).atMost(Duration.ofSeconds(10))
+        await().pollInterval(Duration.ofMillis(50)).during(Duration.ofSeconds(3))
                 .until(ends::isEmpty);
         send(connection, queue, "still here");
         assertThat(text(receive(receiver))).isEqualTo("still here");
@@ -124,7 +124,7 @@ class ProtonConnectionsTest {
             Connection connection = ProtonClient.connect(lab, settings -> settings.idleTimeout(0)
                     .disconnectedHandler((it, event) -> ends.add(event.failureCause().toString())));
             Receiver receiver = connection.openReceiver("orders");
-            await().pollInterval(Duration.ofMillis(50)).during(Duration.ofSeconds(5)).atMost(Duration.ofSeconds(10))
+            await().pollInterval(Duration.ofMillis(50)).during(Duration.ofSeconds(5))
                     .until(ends::isEmpty);
             send(connection, "orders", "still here");
             assertThat(text(receive(receiver))).isEqualTo("still here");
@@ -165,7 +165,7 @@ class ProtonConnectionsTest {
             int same = port;
             try (EmbeddedBroker broker =
                     EmbeddedBroker.startSmall(builder -> builder.data(data.resolve("data")).port(same))) {
-                assertThat(reconnections.poll(TIMEOUT_MILLIS, TimeUnit.MILLISECONDS)).isEqualTo("127.0.0.1");
+                assertThat(reconnections.poll(TestDeadline.MILLIS, TimeUnit.MILLISECONDS)).isEqualTo("127.0.0.1");
                 send(sender, "after");
                 assertThat(text(receive(receiver))).isEqualTo("after");
                 assertThat(text(first)).isEqualTo("1");
@@ -206,9 +206,9 @@ class ProtonConnectionsTest {
                 Connection connection = client.connect("127.0.0.1", broker.port(),
                         ProtonClient.options(InteropFixture.at(broker))
                                 .disconnectedHandler((it, event) -> ends.add(event.failureCause().toString())));
-                connection.openFuture().get(TIMEOUT_MILLIS, TimeUnit.MILLISECONDS);
+                connection.openFuture().get(TestDeadline.MILLIS, TimeUnit.MILLISECONDS);
             }
-            assertThat(ends.poll(TIMEOUT_MILLIS, TimeUnit.MILLISECONDS)).contains("amqp:connection:forced");
+            assertThat(ends.poll(TestDeadline.MILLIS, TimeUnit.MILLISECONDS)).contains("amqp:connection:forced");
         }
     }
 }

@@ -1,7 +1,6 @@
 package io.sluicemq.interop.amqp10;
 
 import static io.sluicemq.interop.amqp10.ProtonClient.QUIET_MILLIS;
-import static io.sluicemq.interop.amqp10.ProtonClient.TIMEOUT_MILLIS;
 import static io.sluicemq.interop.amqp10.ProtonClient.receive;
 import static io.sluicemq.interop.amqp10.ProtonClient.send;
 import static io.sluicemq.interop.amqp10.ProtonClient.shouldBeEmpty;
@@ -19,7 +18,7 @@ import io.sluicemq.interop.lab.InteropExtension;
 import io.sluicemq.interop.lab.InteropFixture;
 import io.sluicemq.interop.lab.Spec;
 import io.sluicemq.server.AddressOptions;
-import java.time.Duration;
+import io.sluicemq.testkit.TestDeadline;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
@@ -109,11 +108,11 @@ class ProtonCreditTest {
         Receiver receiver = connection.openReceiver(queue, manualCredit());
         for (int round = 0; round < 20; round++) {
             receiver.addCredit(10);
-            receiver.drain().get(TIMEOUT_MILLIS, TimeUnit.MILLISECONDS);
+            receiver.drain().get(TestDeadline.MILLIS, TimeUnit.MILLISECONDS);
             send(connection, queue, numbers(1, 4));
             assertThat(receiver.queuedDeliveries()).isZero();
             receiver.addCredit(10);
-            receiver.drain().get(TIMEOUT_MILLIS, TimeUnit.MILLISECONDS);
+            receiver.drain().get(TestDeadline.MILLIS, TimeUnit.MILLISECONDS);
             assertThat(receiver.queuedDeliveries()).isEqualTo(4);
             assertThat(texts(receiver, 4)).containsExactly(numbers(1, 4));
         }
@@ -131,13 +130,14 @@ class ProtonCreditTest {
         Connection connection = ProtonClient.connect(lab);
         Sender sender = connection.openSender(queue);
         for (int i = 0; i < 5; i++) {
-            sender.send(Message.create("other").property("k", 1)).awaitAccepted(TIMEOUT_MILLIS, TimeUnit.MILLISECONDS);
+            sender.send(Message.create("other").property("k", 1)).awaitAccepted(TestDeadline.MILLIS,
+                    TimeUnit.MILLISECONDS);
         }
         ReceiverOptions selective = manualCredit();
         selective.sourceOptions().addFilter("selector", UnsignedLong.valueOf(0x0000468C00000004L), "k = 2");
         Receiver receiver = connection.openReceiver(queue, selective);
         receiver.addCredit(10);
-        receiver.drain().get(TIMEOUT_MILLIS, TimeUnit.MILLISECONDS);
+        receiver.drain().get(TestDeadline.MILLIS, TimeUnit.MILLISECONDS);
         Receiver holding = connection.openReceiver(queue, manualCredit().autoAccept(false));
         holding.addCredit(5);
         for (int i = 0; i < 5; i++) {
@@ -145,8 +145,8 @@ class ProtonCreditTest {
         }
         Receiver empty = connection.openReceiver(queue, manualCredit());
         empty.addCredit(10);
-        empty.drain().get(TIMEOUT_MILLIS, TimeUnit.MILLISECONDS);
-        sender.send(Message.create("mine").property("k", 2)).awaitAccepted(TIMEOUT_MILLIS, TimeUnit.MILLISECONDS);
+        empty.drain().get(TestDeadline.MILLIS, TimeUnit.MILLISECONDS);
+        sender.send(Message.create("mine").property("k", 2)).awaitAccepted(TestDeadline.MILLIS, TimeUnit.MILLISECONDS);
         shouldBeEmpty(receiver);
         receiver.addCredit(1);
         assertThat(text(receive(receiver))).isEqualTo("mine");
@@ -186,10 +186,10 @@ class ProtonCreditTest {
         receiver.addCredit(10);
         assertThat(texts(receiver, 10)).containsExactly(numbers(1, 10));
         Tracker tracker =
-                await().atMost(Duration.ofMillis(TIMEOUT_MILLIS)).until(
+                await().until(
                         () -> sender.trySend(Message.create("there is room")),
                         each -> each != null);
-        tracker.awaitAccepted(TIMEOUT_MILLIS, TimeUnit.MILLISECONDS);
+        tracker.awaitAccepted(TestDeadline.MILLIS, TimeUnit.MILLISECONDS);
         receiver.addCredit(1);
         assertThat(text(receive(receiver))).isEqualTo("there is room");
     }

@@ -1,6 +1,5 @@
 package io.sluicemq.interop.amqp10;
 
-import static io.sluicemq.interop.amqp10.ProtonClient.TIMEOUT_MILLIS;
 import static io.sluicemq.interop.amqp10.ProtonClient.receive;
 import static org.assertj.core.api.Assertions.assertThat;
 
@@ -10,6 +9,7 @@ import io.sluicemq.interop.lab.InteropExtension;
 import io.sluicemq.interop.lab.InteropFixture;
 import io.sluicemq.interop.lab.Spec;
 import io.sluicemq.protocol.amqp10.codec.Amqp10TestFrames;
+import io.sluicemq.testkit.TestDeadline;
 import java.math.BigDecimal;
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
@@ -86,8 +86,8 @@ class ProtonMessagesTest {
             message.addBodySection(each);
         }
         Sender sender = connection.openSender(queue);
-        sender.send(message).awaitAccepted(TIMEOUT_MILLIS, TimeUnit.MILLISECONDS);
-        sender.send(message).awaitAccepted(TIMEOUT_MILLIS, TimeUnit.MILLISECONDS);
+        sender.send(message).awaitAccepted(TestDeadline.MILLIS, TimeUnit.MILLISECONDS);
+        sender.send(message).awaitAccepted(TestDeadline.MILLIS, TimeUnit.MILLISECONDS);
         Receiver receiver = connection.openReceiver(queue);
         byte[][] encoded = sections.stream().map(Amqp10TestFrames::encode).toArray(byte[][]::new);
         assertThat(receive(receiver).rawInputStream().readAllBytes()).endsWith(Amqp10TestFrames.join(encoded));
@@ -118,7 +118,7 @@ class ProtonMessagesTest {
                 .property("double", 0.5).footer("x-sum", new Binary(new byte[] {9}));
         message.contentEncoding("identity");
         connection.openSender(queue).send(message, Map.of("x-opt-for-the-broker", "alone"))
-                .awaitAccepted(TIMEOUT_MILLIS, TimeUnit.MILLISECONDS);
+                .awaitAccepted(TestDeadline.MILLIS, TimeUnit.MILLISECONDS);
         Delivery delivery = receive(connection.openReceiver(queue));
         // §3.2.2: delivery-annotations apply only to the next hop.
         assertThat(delivery.annotations()).isNullOrEmpty();
@@ -148,7 +148,7 @@ class ProtonMessagesTest {
         String queue = ProtonClient.queue(lab);
         Connection connection = ProtonClient.connect(lab);
         connection.openSender(queue).send(Message.create("m").messageId(id).correlationId(id))
-                .awaitAccepted(TIMEOUT_MILLIS, TimeUnit.MILLISECONDS);
+                .awaitAccepted(TestDeadline.MILLIS, TimeUnit.MILLISECONDS);
         Message<Object> message = receive(connection.openReceiver(queue)).message();
         assertThat(message.messageId()).isEqualTo(id);
         assertThat(message.correlationId()).isEqualTo(id);
@@ -163,8 +163,9 @@ class ProtonMessagesTest {
         String queue = ProtonClient.queue(lab);
         Connection connection = ProtonClient.connect(lab);
         Sender sender = connection.openSender(queue);
-        sender.send(Message.create("long").timeToLive(millis)).awaitAccepted(TIMEOUT_MILLIS, TimeUnit.MILLISECONDS);
-        sender.send(Message.create("short").timeToLive(20)).awaitAccepted(TIMEOUT_MILLIS, TimeUnit.MILLISECONDS);
+        sender.send(Message.create("long").timeToLive(millis)).awaitAccepted(TestDeadline.MILLIS,
+                TimeUnit.MILLISECONDS);
+        sender.send(Message.create("short").timeToLive(20)).awaitAccepted(TestDeadline.MILLIS, TimeUnit.MILLISECONDS);
         InteropFixture.until("the short one is gone", () -> lab.depth(queue) == 1);
         Message<String> message = receive(connection.openReceiver(queue)).message();
         assertThat(message.body()).isEqualTo("long");

@@ -1,6 +1,5 @@
 package io.sluicemq.interop.amqp10;
 
-import static io.sluicemq.interop.amqp10.ProtonClient.TIMEOUT_MILLIS;
 import static io.sluicemq.interop.amqp10.ProtonClient.receive;
 import static io.sluicemq.interop.amqp10.ProtonClient.send;
 import static io.sluicemq.interop.amqp10.ProtonClient.shouldBeEmpty;
@@ -17,6 +16,7 @@ import io.sluicemq.interop.lab.InteropExtension;
 import io.sluicemq.interop.lab.InteropFixture;
 import io.sluicemq.interop.lab.Spec;
 import io.sluicemq.server.AddressOptions;
+import io.sluicemq.testkit.TestDeadline;
 import java.util.Map;
 import java.util.concurrent.TimeUnit;
 import org.apache.qpid.protonj2.client.Connection;
@@ -176,23 +176,26 @@ class ProtonOutcomesTest {
         Connection connection = ProtonClient.connect(lab);
         Sender sender = connection.openSender(full);
         assertThat(
-                sender.send(Message.create("fits")).awaitSettlement(TIMEOUT_MILLIS, TimeUnit.MILLISECONDS).remoteState()
+                sender.send(Message.create("fits")).awaitSettlement(TestDeadline.MILLIS, TimeUnit.MILLISECONDS)
+                        .remoteState()
                         .isAccepted())
                 .isTrue();
         Tracker tracker =
-                sender.send(Message.create("does not")).awaitSettlement(TIMEOUT_MILLIS, TimeUnit.MILLISECONDS);
+                sender.send(Message.create("does not")).awaitSettlement(TestDeadline.MILLIS, TimeUnit.MILLISECONDS);
         assertThat(tracker.remoteState()).isInstanceOfSatisfying(Rejected.class, rejected -> {
             assertThat(rejected.getCondition()).isEqualTo("amqp:resource-limit-exceeded");
             assertThat(rejected.getDescription()).contains(full);
         });
         assertThatThrownBy(
-                () -> sender.send(Message.create("nor does this")).awaitAccepted(TIMEOUT_MILLIS, TimeUnit.MILLISECONDS))
+                () -> sender.send(Message.create("nor does this")).awaitAccepted(TestDeadline.MILLIS,
+                        TimeUnit.MILLISECONDS))
                 .isInstanceOf(ClientDeliveryStateException.class);
         assertThat(lab.drain(full)).containsExactly("fits");
         // No queue is bound to this key, which RabbitMQ-style addresses report as released.
         Sender nowhere = connection.openSender("/exchanges/amq.direct/" + lab.name("key"));
         assertThat(
-                nowhere.send(Message.create("m")).awaitSettlement(TIMEOUT_MILLIS, TimeUnit.MILLISECONDS).remoteState()
+                nowhere.send(Message.create("m")).awaitSettlement(TestDeadline.MILLIS, TimeUnit.MILLISECONDS)
+                        .remoteState()
                         .isReleased())
                 .isTrue();
     }

@@ -10,6 +10,7 @@ import io.sluicemq.interop.lab.DisabledOnRabbitMq;
 import io.sluicemq.interop.lab.InteropExtension;
 import io.sluicemq.interop.lab.InteropFixture;
 import io.sluicemq.interop.lab.Spec;
+import io.sluicemq.testkit.TestDeadline;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.OutputStream;
@@ -38,8 +39,6 @@ import org.junit.jupiter.params.provider.CsvSource;
 @DisabledOnRabbitMq("has other limits")
 @Tag("full")
 class ProtonStreamsTest {
-
-    private static final long WAIT_SECONDS = 60;
 
     /** Deterministic content and its digest. */
     private static final class Content {
@@ -74,7 +73,7 @@ class ProtonStreamsTest {
     }
 
     private static StreamDelivery next(StreamReceiver receiver) throws Exception {
-        StreamDelivery delivery = receiver.receive(WAIT_SECONDS, TimeUnit.SECONDS);
+        StreamDelivery delivery = receiver.receive(TestDeadline.SECONDS, TimeUnit.SECONDS);
         assertThat(delivery).isNotNull();
         return delivery;
     }
@@ -97,7 +96,7 @@ class ProtonStreamsTest {
         Connection receiving = ProtonClient.connect(lab, settings -> settings.maxFrameSize(maxFrameBytes));
         Content content = new Content(bytes, pieceBytes);
         StreamTracker tracker = stream(sending.openStreamSender(queue), content, bytes);
-        tracker.awaitAccepted(WAIT_SECONDS, TimeUnit.SECONDS);
+        tracker.awaitAccepted(TestDeadline.SECONDS, TimeUnit.SECONDS);
         StreamDelivery delivery = next(receiving.openStreamReceiver(queue));
         assertThat(delivery.message().subject()).isEqualTo("large");
         assertThat(read(delivery, bytes)).isEqualTo(content.digest.digest());
@@ -126,7 +125,7 @@ class ProtonStreamsTest {
             assertThat(text(receive(receiver))).isEqualTo("between " + i);
         }
         body.close();
-        message.tracker().awaitAccepted(WAIT_SECONDS, TimeUnit.SECONDS);
+        message.tracker().awaitAccepted(TestDeadline.SECONDS, TimeUnit.SECONDS);
         StreamReceiver streamed =
                 connection.openStreamReceiver(large, new StreamReceiverOptions().readBufferSize(256 << 10));
         StreamDelivery delivery = next(streamed);
@@ -147,7 +146,8 @@ class ProtonStreamsTest {
         Connection connection = ProtonClient.connect(lab);
         int bytes = 5 << 20;
         Content content = new Content(2, 64 << 10);
-        stream(connection.openStreamSender(queue), content, bytes).awaitAccepted(WAIT_SECONDS, TimeUnit.SECONDS);
+        stream(connection.openStreamSender(queue), content, bytes).awaitAccepted(TestDeadline.SECONDS,
+                TimeUnit.SECONDS);
         byte[] digest = content.digest.digest();
         StreamReceiver receiver = connection.openStreamReceiver(
                 queue, new StreamReceiverOptions().autoAccept(false).creditWindow(1));
@@ -179,7 +179,7 @@ class ProtonStreamsTest {
             message.abort();
         }
         Content content = new Content(9, 64 << 10);
-        stream(streaming, content, 3 << 20).awaitAccepted(WAIT_SECONDS, TimeUnit.SECONDS);
+        stream(streaming, content, 3 << 20).awaitAccepted(TestDeadline.SECONDS, TimeUnit.SECONDS);
         assertThat(lab.depth(queue)).isEqualTo(1);
         StreamDelivery delivery = next(connection.openStreamReceiver(queue));
         assertThat(read(delivery, 3 << 20)).isEqualTo(content.digest.digest());

@@ -1,6 +1,5 @@
 package io.sluicemq.interop.amqp10;
 
-import static io.sluicemq.interop.amqp10.ProtonClient.TIMEOUT_MILLIS;
 import static io.sluicemq.interop.amqp10.ProtonClient.receive;
 import static io.sluicemq.interop.amqp10.ProtonClient.send;
 import static io.sluicemq.interop.amqp10.ProtonClient.shouldBeEmpty;
@@ -14,6 +13,7 @@ import io.sluicemq.interop.lab.DisabledOnRabbitMq;
 import io.sluicemq.interop.lab.InteropExtension;
 import io.sluicemq.interop.lab.InteropFixture;
 import io.sluicemq.interop.lab.Spec;
+import io.sluicemq.testkit.TestDeadline;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -58,7 +58,7 @@ class ProtonTerminiTest {
 
     /** Asserts that the link is refused with the given condition. */
     private static void shouldBeRefused(org.apache.qpid.protonj2.client.Link<?> link, String condition) {
-        assertThatThrownBy(() -> link.openFuture().get(TIMEOUT_MILLIS, TimeUnit.MILLISECONDS))
+        assertThatThrownBy(() -> link.openFuture().get(TestDeadline.MILLIS, TimeUnit.MILLISECONDS))
                 .isInstanceOf(ExecutionException.class).cause()
                 .isInstanceOfSatisfying(ClientLinkRemotelyClosedException.class,
                         refusal -> assertThat(refusal.getErrorCondition().condition()).isEqualTo(condition));
@@ -80,7 +80,7 @@ class ProtonTerminiTest {
             sender.send(Message.create("q" + i).replyTo(address).messageId("id" + i));
             Message<String> request = receive(asked).message();
             answers.send(Message.create("re: " + request.body()).to(request.replyTo())
-                    .correlationId(request.messageId())).awaitAccepted(TIMEOUT_MILLIS, TimeUnit.MILLISECONDS);
+                    .correlationId(request.messageId())).awaitAccepted(TestDeadline.MILLIS, TimeUnit.MILLISECONDS);
             Message<String> reply = receive(replies).message();
             assertThat(reply.body()).isEqualTo("re: q" + i);
             assertThat(reply.correlationId()).isEqualTo("id" + i);
@@ -89,7 +89,8 @@ class ProtonTerminiTest {
         replies.close();
         shouldBeRefused(connection.openSender(address, queueThatMustBeThere()), "amqp:not-found");
         Tracker tooLate =
-                answers.send(Message.create("m").to(address)).awaitSettlement(TIMEOUT_MILLIS, TimeUnit.MILLISECONDS);
+                answers.send(Message.create("m").to(address)).awaitSettlement(TestDeadline.MILLIS,
+                        TimeUnit.MILLISECONDS);
         assertThat(((Rejected) tooLate.remoteState()).getCondition()).isEqualTo("amqp:not-found");
         // An explicit lifetime policy, then an unsupported one.
         Receiver named = connection.openDynamicReceiver(
@@ -118,17 +119,18 @@ class ProtonTerminiTest {
             trackers.add(connection.send(Message.create(Integer.toString(i)).to(i % 2 == 0 ? two : one)));
         }
         for (Tracker each : trackers) {
-            each.awaitAccepted(TIMEOUT_MILLIS, TimeUnit.MILLISECONDS);
+            each.awaitAccepted(TestDeadline.MILLIS, TimeUnit.MILLISECONDS);
         }
         assertThat(lab.drain(one)).hasSize(25).startsWith("1", "3");
         assertThat(lab.drain(two)).hasSize(25).startsWith("2", "4");
         Sender relay = connection.openAnonymousSender();
-        Tracker lost = relay.send(Message.create("m")).awaitSettlement(TIMEOUT_MILLIS, TimeUnit.MILLISECONDS);
+        Tracker lost = relay.send(Message.create("m")).awaitSettlement(TestDeadline.MILLIS, TimeUnit.MILLISECONDS);
         assertThat(((Rejected) lost.remoteState()).getCondition()).isEqualTo("amqp:precondition-failed");
         Tracker nowhere = relay.send(Message.create("m").to("/queues/" + lab.name("nowhere")))
-                .awaitSettlement(TIMEOUT_MILLIS, TimeUnit.MILLISECONDS);
+                .awaitSettlement(TestDeadline.MILLIS, TimeUnit.MILLISECONDS);
         assertThat(((Rejected) nowhere.remoteState()).getCondition()).isEqualTo("amqp:not-found");
-        relay.send(Message.create("the link goes on").to(one)).awaitAccepted(TIMEOUT_MILLIS, TimeUnit.MILLISECONDS);
+        relay.send(Message.create("the link goes on").to(one)).awaitAccepted(TestDeadline.MILLIS,
+                TimeUnit.MILLISECONDS);
         assertThat(lab.drain(one)).containsExactly("the link goes on");
     }
 
@@ -141,7 +143,7 @@ class ProtonTerminiTest {
         Client client = ProtonClient.client(lab, lab.name("container"));
         try (Connection connection = ProtonClient.connect(client, lab, settings -> {})) {
             Receiver receiver = connection.openDurableReceiver(topic, "prices", of("topic"));
-            receiver.openFuture().get(TIMEOUT_MILLIS, TimeUnit.MILLISECONDS);
+            receiver.openFuture().get(TestDeadline.MILLIS, TimeUnit.MILLISECONDS);
             send(publisher, "1", "2");
             assertThat(texts(receiver, 2)).containsExactly("1", "2");
             receiver.detach();
@@ -156,7 +158,7 @@ class ProtonTerminiTest {
         receiver.close();
         send(publisher, "nobody is subscribed any more");
         Receiver anew = connection.openDurableReceiver(topic, "prices", of("topic"));
-        anew.openFuture().get(TIMEOUT_MILLIS, TimeUnit.MILLISECONDS);
+        anew.openFuture().get(TestDeadline.MILLIS, TimeUnit.MILLISECONDS);
         send(publisher, "6");
         assertThat(text(receive(anew))).isEqualTo("6");
         anew.close();
@@ -170,11 +172,11 @@ class ProtonTerminiTest {
         for (int i = 0; i < 3; i++) {
             Receiver receiver = ProtonClient.connect(lab).openReceiver(
                     topic, of("topic", "shared", "global").linkName("prices|" + i).creditWindow(1));
-            receiver.openFuture().get(TIMEOUT_MILLIS, TimeUnit.MILLISECONDS);
+            receiver.openFuture().get(TestDeadline.MILLIS, TimeUnit.MILLISECONDS);
             receivers.add(receiver);
         }
         Receiver own = ProtonClient.connect(lab).openReceiver(topic, of("topic"));
-        own.openFuture().get(TIMEOUT_MILLIS, TimeUnit.MILLISECONDS);
+        own.openFuture().get(TestDeadline.MILLIS, TimeUnit.MILLISECONDS);
         send(ProtonClient.connect(lab).openSender(topic, toTopic()), numbers(1, 30));
         assertThat(texts(own, 30)).containsExactly(numbers(1, 30));
         List<String> shared = new ArrayList<>();
@@ -198,7 +200,7 @@ class ProtonTerminiTest {
         Sender sender = connection.openSender(queue);
         for (int i = 1; i <= 30; i++) {
             sender.send(Message.create(Integer.toString(i)).property("third", i % 3 == 0))
-                    .awaitAccepted(TIMEOUT_MILLIS, TimeUnit.MILLISECONDS);
+                    .awaitAccepted(TestDeadline.MILLIS, TimeUnit.MILLISECONDS);
         }
         ReceiverOptions browsing = new ReceiverOptions();
         browsing.sourceOptions().distributionMode(DistributionMode.COPY);

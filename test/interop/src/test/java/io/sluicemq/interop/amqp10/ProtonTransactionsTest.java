@@ -16,6 +16,7 @@ import io.sluicemq.interop.lab.InteropExtension;
 import io.sluicemq.interop.lab.InteropFixture;
 import io.sluicemq.interop.lab.Spec;
 import io.sluicemq.server.AddressOptions;
+import io.sluicemq.testkit.TestDeadline;
 import java.util.concurrent.TimeUnit;
 import org.apache.qpid.protonj2.client.Connection;
 import org.apache.qpid.protonj2.client.Delivery;
@@ -160,7 +161,7 @@ class ProtonTransactionsTest {
         session.beginTransaction();
         relay.send(Message.create("never seen").to(queue));
         Tracker refused = relay.send(Message.create("refused").to("/queues/" + lab.name("nowhere")));
-        refused.awaitSettlement(ProtonClient.TIMEOUT_MILLIS, TimeUnit.MILLISECONDS);
+        refused.awaitSettlement(TestDeadline.MILLIS, TimeUnit.MILLISECONDS);
         assertThat(refused.remoteState().getType()).isEqualTo(DeliveryState.Type.TRANSACTIONAL);
         assertThat(refused.remoteState().isRejected()).isTrue();
         assertThatThrownBy(session::commitTransaction).isInstanceOf(ClientTransactionRolledBackException.class)

@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.sluicemq.harness.BrokerUnderTest;
 import io.sluicemq.interop.lab.InteropFixture;
+import io.sluicemq.testkit.TestDeadline;
 import jakarta.jms.Connection;
 import jakarta.jms.ConnectionFactory;
 import jakarta.jms.Destination;
@@ -25,9 +26,6 @@ import org.apache.qpid.jms.JmsTopic;
 
 /** Common Qpid JMS operations for tests. */
 public final class QpidJmsClient {
-
-    /** The timeout for an expected event, in milliseconds. */
-    static final long TIMEOUT_MILLIS = 10_000;
 
     /** How long to wait before concluding that no message arrives, in milliseconds. */
     static final long QUIET_MILLIS = 150;
@@ -96,8 +94,8 @@ public final class QpidJmsClient {
 
     /** The next message, which must come soon. */
     static Message receive(MessageConsumer consumer) throws JMSException {
-        Message message = consumer.receive(TIMEOUT_MILLIS);
-        assertThat(message).as("a message within %s ms", TIMEOUT_MILLIS).isNotNull();
+        Message message = consumer.receive(TestDeadline.MILLIS);
+        assertThat(message).as("a message within %s ms", TestDeadline.MILLIS).isNotNull();
         return message;
     }
 

@@ -12,6 +12,7 @@ import com.rabbitmq.client.amqp.Publisher;
 import com.rabbitmq.client.amqp.impl.AmqpEnvironmentBuilder;
 import io.sluicemq.interop.lab.InteropExtension;
 import io.sluicemq.interop.lab.InteropFixture;
+import io.sluicemq.testkit.TestDeadline;
 import java.time.Duration;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
@@ -44,7 +45,7 @@ class RabbitMqAmqp10ClientTest {
         try (Publisher publisher = connection.publisherBuilder().exchange(exchange).key(key).build()) {
             CompletableFuture<Publisher.Status> status = new CompletableFuture<>();
             publisher.publish(publisher.message(new byte[] {7}), context -> status.complete(context.status()));
-            return status.get(30, TimeUnit.SECONDS);
+            return status.get(TestDeadline.SECONDS, TimeUnit.SECONDS);
         }
     }
 
@@ -65,7 +66,7 @@ class RabbitMqAmqp10ClientTest {
             context.accept();
             received.complete(message.body());
         }).build()) {
-            assertThat(received.get(30, TimeUnit.SECONDS)).containsExactly(7);
+            assertThat(received.get(TestDeadline.SECONDS, TimeUnit.SECONDS)).containsExactly(7);
         }
         management.queueDelete(name);
         management.queueDelete(name);
@@ -115,7 +116,7 @@ class RabbitMqAmqp10ClientTest {
         String queue = lab.queue();
         Publisher publisher = connection.publisherBuilder().queue(queue).build();
         management.queueDelete(queue);
-        await().atMost(Duration.ofSeconds(30)).untilAsserted(
+        await().untilAsserted(
                 () -> assertThatThrownBy(() -> publisher.publish(publisher.message(new byte[1]), _ -> {}))
                         .isInstanceOf(AmqpException.AmqpEntityDoesNotExistException.class));
     }

@@ -14,6 +14,7 @@ import com.rabbitmq.client.amqp.Publisher;
 import com.rabbitmq.client.amqp.impl.AmqpEnvironmentBuilder;
 import io.sluicemq.interop.lab.InteropExtension;
 import io.sluicemq.interop.lab.InteropFixture;
+import io.sluicemq.testkit.TestDeadline;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.List;
@@ -52,7 +53,7 @@ class RabbitMqAmqp10StreamsTest {
         CompletableFuture<Publisher.Status> status = new CompletableFuture<>();
         publisher.publish(fields.apply(publisher.message(body.getBytes(UTF_8))),
                 context -> status.complete(context.status()));
-        assertThat(status.get(30, TimeUnit.SECONDS)).isEqualTo(Publisher.Status.ACCEPTED);
+        assertThat(status.get(TestDeadline.SECONDS, TimeUnit.SECONDS)).isEqualTo(Publisher.Status.ACCEPTED);
     }
 
     private BlockingQueue<String> read(Consumer<ConsumerBuilder.StreamOptions> options) {
@@ -69,7 +70,7 @@ class RabbitMqAmqp10StreamsTest {
 
     private static void expect(BlockingQueue<String> received, String... entries) throws InterruptedException {
         for (String entry : entries) {
-            assertThat(received.poll(30, TimeUnit.SECONDS)).isEqualTo(entry);
+            assertThat(received.poll(TestDeadline.SECONDS, TimeUnit.SECONDS)).isEqualTo(entry);
         }
     }
 

@@ -1,6 +1,5 @@
 package io.sluicemq.interop.amqp10;
 
-import static io.sluicemq.interop.amqp10.ProtonClient.TIMEOUT_MILLIS;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
@@ -11,6 +10,7 @@ import io.sluicemq.interop.lab.BugReport;
 import io.sluicemq.interop.lab.InteropFixture;
 import io.sluicemq.interop.lab.Spec;
 import io.sluicemq.protocol.amqp10.codec.Amqp10TestFrames;
+import io.sluicemq.testkit.TestDeadline;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.charset.StandardCharsets;
@@ -61,7 +61,7 @@ class RejectedLargeMessageTest {
     }
 
     private static void shouldHoldNothing(EmbeddedBroker broker) {
-        await().pollInterval(Duration.ofMillis(5)).atMost(Duration.ofSeconds(5)).untilAsserted(() -> {
+        await().pollInterval(Duration.ofMillis(5)).untilAsserted(() -> {
             assertThat(broker.counters().messageBytes()).isZero();
             assertThat(broker.counters().readyMessages()).isZero();
         });
@@ -105,7 +105,7 @@ class RejectedLargeMessageTest {
     }
 
     private static void shouldBeRefused(Tracker tracker, String condition) throws Exception {
-        tracker.awaitSettlement(TIMEOUT_MILLIS, TimeUnit.MILLISECONDS);
+        tracker.awaitSettlement(TestDeadline.MILLIS, TimeUnit.MILLISECONDS);
         assertThat(tracker.remoteState()).isInstanceOfSatisfying(Rejected.class,
                 rejected -> assertThat(rejected.getCondition()).isEqualTo(condition));
     }

@@ -1,6 +1,5 @@
 package io.sluicemq.interop.cluster;
 
-import static io.sluicemq.harness.EmbeddedCluster.TIMEOUT;
 import static io.sluicemq.harness.EmbeddedCluster.drain;
 import static io.sluicemq.harness.EmbeddedCluster.publish;
 import static org.assertj.core.api.Assertions.assertThat;
@@ -162,7 +161,7 @@ class ClusterFailoverTest {
         cluster.closing(threads::shutdownNow);
         operations.forEach((name, operation) -> outcomes.put(name, threads.submit(operation)));
 
-        await().atMost(TIMEOUT).until(() -> cluster.admin("a").status().commitWaitMillis() > 200);
+        await().until(() -> cluster.admin("a").status().commitWaitMillis() > 200);
         assertThat(why("a")).containsPattern("not yet synced by b, c(; a sync takes \\d+ ms on [abc])*$");
         assertThat(leader.counters()).as("the response of every event loop").isNotNull();
         String temporary = bystander.queueDeclare().getQueue();
@@ -171,7 +170,7 @@ class ClusterFailoverTest {
         outcomes.forEach((name, outcome) -> assertThatThrownBy(outcome::get, name)
                 .hasStackTraceContaining("the cluster leader is changing"));
         assertThat(answered).isEmpty();
-        await().atMost(TIMEOUT)
+        await()
                 .untilAsserted(
                         () -> assertThat(why("a")).contains("no quorum", "b is unreachable", "c is unreachable"));
 
@@ -179,7 +178,7 @@ class ClusterFailoverTest {
             follower.jvm().signal("CONT");
         }
         ReconnectingClient.QPID_JMS.connect(cluster).send("resumed", 0);
-        await().atMost(TIMEOUT).ignoreExceptions().until(() -> cluster.connect("a").isOpen());
+        await().ignoreExceptions().until(() -> cluster.connect("a").isOpen());
         assertThat(drain(cluster.connect("a").createChannel(), "q")).startsWith("confirmed");
         assertThat(leader.failedTasks()).isZero();
     }
@@ -200,7 +199,7 @@ class ClusterFailoverTest {
 
         follower.jvm().signal("STOP");
 
-        await().atMost(TIMEOUT).until(() -> direct.consumerCount("held") == 0 && direct.messageCount("held") == 1);
+        await().until(() -> direct.consumerCount("held") == 0 && direct.messageCount("held") == 1);
         assertThat(drain(otherFollower, "held")).containsExactly("unacknowledged");
     }
 

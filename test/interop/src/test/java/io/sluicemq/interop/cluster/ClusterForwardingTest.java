@@ -1,6 +1,5 @@
 package io.sluicemq.interop.cluster;
 
-import static io.sluicemq.harness.EmbeddedCluster.TIMEOUT;
 import static io.sluicemq.harness.EmbeddedCluster.drain;
 import static io.sluicemq.harness.EmbeddedCluster.publish;
 import static org.assertj.core.api.Assertions.assertThat;
@@ -24,6 +23,7 @@ import io.sluicemq.server.InternalBroker;
 import io.sluicemq.server.ReloadResult;
 import io.sluicemq.testkit.RunsElections;
 import io.sluicemq.testkit.TestCertificates;
+import io.sluicemq.testkit.TestDeadline;
 import jakarta.jms.JMSContext;
 import java.io.IOException;
 import java.io.InputStream;
@@ -89,7 +89,7 @@ class ClusterForwardingTest {
     @BeforeEach
     void leadOnFirstNode() {
         cluster.lead("a");
-        await().atMost(TIMEOUT).until(() -> "a".equals(cluster.admin("b").status().leader()));
+        await().until(() -> "a".equals(cluster.admin("b").status().leader()));
     }
 
     @ParameterizedTest
@@ -103,7 +103,7 @@ class ClusterForwardingTest {
         channel.basicPublish("", "mixed", null, "first".getBytes(StandardCharsets.UTF_8));
         EmbeddedCluster.publish(channel, "mixed", "persistent");
         channel.basicPublish("", "mixed", null, "last".getBytes(StandardCharsets.UTF_8));
-        channel.waitForConfirmsOrDie(EmbeddedCluster.TIMEOUT.toMillis());
+        channel.waitForConfirmsOrDie(TestDeadline.MILLIS);
 
         if (stops) {
             cluster.node("a").stop();
@@ -179,7 +179,7 @@ class ClusterForwardingTest {
         setup.queueBind("events", "amq.rabbitmq.event", "queue.deleted");
         publish(setup, "managed", "m");
         cluster.lead("c");
-        await().atMost(TIMEOUT).until(() -> "c".equals(cluster.admin("b").status().leader()));
+        await().until(() -> "c".equals(cluster.admin("b").status().leader()));
         Channel channel = cluster.connect("b").createChannel();
         BlockingQueue<String> replies = new LinkedBlockingQueue<>();
         channel.basicConsume("amq.rabbitmq.reply-to", true,
@@ -193,9 +193,9 @@ class ClusterForwardingTest {
                 .headers(Map.of("_AMQ_ResourceName", "queue.managed", "_AMQ_OperationName", "removeAllMessages"))
                 .build(), new byte[0]);
 
-        await().atMost(TIMEOUT).untilAsserted(() -> assertThat(replies).containsExactly("[1]"));
+        await().untilAsserted(() -> assertThat(replies).containsExactly("[1]"));
         channel.queueDelete("managed");
-        await().atMost(TIMEOUT).until(() -> deleted.contains("managed"));
+        await().until(() -> deleted.contains("managed"));
         channel.queueDelete("events");
     }
 
@@ -280,17 +280,17 @@ class ClusterForwardingTest {
         cluster.node("a").users().grant("stored", "/", PermissionPatterns.ALL, "the test");
         List.of("b", "c").forEach(node -> cluster.admin(node).sync());
         cluster.stop("c");
-        await().atMost(TIMEOUT).until(() -> cluster.admin("a").status().failuresTolerated() == 0);
+        await().until(() -> cluster.admin("a").status().failuresTolerated() == 0);
         ConnectionFactory factory = new ConnectionFactory();
         factory.setUsername("stored");
-        factory.setHandshakeTimeout((int) TIMEOUT.toMillis());
+        factory.setHandshakeTimeout(TestDeadline.MILLIS);
 
         cluster.connect(factory, cluster.port("a"));
         cluster.start("c");
 
         for (String node : List.of("b", "c")) {
             SaslAuthenticator authenticator = ((UserRegistry) cluster.node(node).users()).authenticator();
-            await().atMost(TIMEOUT).until(() -> authenticator.exportPasswordCache().containsKey("stored"));
+            await().until(() -> authenticator.exportPasswordCache().containsKey("stored"));
         }
     }
 
@@ -302,7 +302,7 @@ class ClusterForwardingTest {
             publish(cluster.connect("a").createChannel(), "epochs", "message");
             assertThat(askFollower("GET", "/api/queues", "guest", "").body()).contains("epochs");
         }
-        await().atMost(TIMEOUT).pollInterval(Duration.ofSeconds(1)).until(() -> liveEngines() <= before);
+        await().pollInterval(Duration.ofSeconds(1)).until(() -> liveEngines() <= before);
     }
 
     /** Counts the instances of the one class that every part of an engine refers to. */
@@ -358,7 +358,7 @@ class ClusterForwardingTest {
 
         cluster.lead("c");
 
-        await().atMost(TIMEOUT)
+        await()
                 .untilAsserted(() -> assertThat(askFollower("POST", "/api/trace/%2F", "guest", "{}").body())
                         .contains("\"state\":\"purged\""));
         askFollower("POST", "/api/queues/%2F/traced/replay", "guest", "{\"queue\":\"replayed\"}");

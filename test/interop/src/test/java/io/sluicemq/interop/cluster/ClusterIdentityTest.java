@@ -37,7 +37,7 @@ class ClusterIdentityTest {
 
             for (String leader : List.of("a", "b")) {
                 cluster.lead(leader);
-                await().atMost(EmbeddedCluster.TIMEOUT)
+                await()
                         .until(() -> leader.equals(cluster.admin("c").status().leader()));
 
                 for (String password : List.of(token, TestDirectory.PASSWORD)) {
@@ -45,7 +45,7 @@ class ClusterIdentityTest {
                     factory.setUsername("lea");
                     factory.setPassword(password);
                     // The follower closes the connections that it relayed before it learned of the new leader.
-                    await().atMost(EmbeddedCluster.TIMEOUT).ignoreExceptions().untilAsserted(() -> EmbeddedCluster
+                    await().ignoreExceptions().untilAsserted(() -> EmbeddedCluster
                             .publish(cluster.connect(factory, cluster.port("c")).createChannel(), "q", "text"));
                 }
                 assertThat(http.send(whoami, HttpResponse.BodyHandlers.ofString()).body()).contains("olga");

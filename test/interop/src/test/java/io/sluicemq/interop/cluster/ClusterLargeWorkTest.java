@@ -8,6 +8,7 @@ import com.rabbitmq.client.Connection;
 import com.rabbitmq.client.ConnectionFactory;
 import com.rabbitmq.client.MessageProperties;
 import io.sluicemq.harness.EmbeddedCluster;
+import io.sluicemq.testkit.TestDeadline;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.stream.IntStream;
@@ -57,7 +58,7 @@ class ClusterLargeWorkTest {
         cluster.rootKeys = "";
         cluster.writeConfig("a");
         cluster.node("a").reload();
-        blocked.waitForConfirmsOrDie(EmbeddedCluster.TIMEOUT.toMillis());
+        blocked.waitForConfirmsOrDie(TestDeadline.MILLIS);
 
         cluster.lead("b");
 

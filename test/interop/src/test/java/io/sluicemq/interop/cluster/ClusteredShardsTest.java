@@ -8,6 +8,7 @@ import io.sluicemq.adminclient.AdminSocketClient;
 import io.sluicemq.harness.EmbeddedCluster;
 import io.sluicemq.harness.StompClient;
 import io.sluicemq.interop.contract.LoginCheck;
+import io.sluicemq.testkit.TestDeadline;
 import java.net.Socket;
 import java.nio.file.Path;
 import java.util.List;
@@ -40,7 +41,7 @@ class ClusteredShardsTest {
         entry.rootKeys = keys.replace("NAME", "b");
         holder.startAll();
         entry.startAll();
-        await().atMost(EmbeddedCluster.TIMEOUT).ignoreExceptions().until(() -> entry.connect("b2").isOpen());
+        await().ignoreExceptions().until(() -> entry.connect("b2").isOpen());
     }
 
     @AfterAll
@@ -65,7 +66,7 @@ class ClusteredShardsTest {
     @Test
     void shouldShowTheClientsOwnAddress() throws Exception {
         Socket socket = new Socket("127.0.0.1", entry.port("b2"));
-        try (var _ = new StompClient(socket, EmbeddedCluster.TIMEOUT, "login", "guest", "passcode", "guest")) {
+        try (var _ = new StompClient(socket, TestDeadline.DURATION, "login", "guest", "passcode", "guest")) {
             assertThat(AdminSocketClient.request(holder.data("a1"), "GET", "/api/connections", null).json().toString())
                     .contains("127.0.0.1:" + socket.getLocalPort() + " -> 127.0.0.1:" + entry.port("b2"));
         }
@@ -80,6 +81,6 @@ class ClusteredShardsTest {
             socket.getOutputStream().write(("CONNECT\nlogin:guest\npasscode:guest\n\n\0"
                     + "SEND\ndestination:/queue/script\nreceipt:r\n\nm\0".repeat(200)).getBytes(UTF_8));
         }
-        await().atMost(EmbeddedCluster.TIMEOUT).until(() -> channel.messageCount("script") == 200);
+        await().until(() -> channel.messageCount("script") == 200);
     }
 }

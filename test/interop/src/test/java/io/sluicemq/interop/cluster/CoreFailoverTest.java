@@ -1,6 +1,5 @@
 package io.sluicemq.interop.cluster;
 
-import static io.sluicemq.harness.EmbeddedCluster.TIMEOUT;
 import static io.sluicemq.harness.EmbeddedCluster.drain;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
@@ -9,6 +8,7 @@ import com.rabbitmq.client.Channel;
 import io.sluicemq.harness.CoreClient;
 import io.sluicemq.harness.EmbeddedCluster;
 import io.sluicemq.harness.JavaxJmsAdapter;
+import io.sluicemq.testkit.TestDeadline;
 import jakarta.jms.Connection;
 import jakarta.jms.Session;
 import java.lang.reflect.Field;
@@ -32,7 +32,8 @@ import org.junit.jupiter.api.io.TempDir;
 class CoreFailoverTest {
     /** A client that waits for its call timeout fails the test. */
     private static final Map<String, Object> FAILOVER = Map.of(
-            CoreClient.HA, true, "ReconnectAttempts", -1, "RetryInterval", 100L, "CallTimeout", 2 * TIMEOUT.toMillis());
+            CoreClient.HA, true, "ReconnectAttempts", -1, "RetryInterval", 100L, "CallTimeout",
+            (long) TestDeadline.MILLIS);
 
     private EmbeddedCluster cluster;
 
@@ -97,7 +98,7 @@ class CoreFailoverTest {
 
         cluster.isolate("b");
         cluster.stop("a"); // the clients reach their backup b, which has no leader
-        await().atMost(TIMEOUT).until(() -> !cluster.acceptsConnections("b"));
+        await().until(() -> !cluster.acceptsConnections("b"));
         cluster.isolate("");
 
         assertResumed("c", "after the outage", connections, sessions);
@@ -153,7 +154,7 @@ class CoreFailoverTest {
         ServerLocator locator =
                 cluster.closing(ActiveMQClient.createServerLocator("tcp://127.0.0.1:" + cluster.port("a")));
         locator.createSessionFactory();
-        await().atMost(TIMEOUT).until(() -> locator.getTopology().getMembers().stream()
+        await().until(() -> locator.getTopology().getMembers().stream()
                 .anyMatch(member -> backupOf(member).equals("b")));
     }
 
@@ -164,7 +165,7 @@ class CoreFailoverTest {
     private void assertResumed(
             String node, String text, Map<CoreClient, Connection> connections, Map<CoreClient, Session> sessions)
             throws Exception {
-        await().atMost(TIMEOUT).ignoreExceptions()
+        await().ignoreExceptions()
                 .until(() -> cluster.connect(node).createChannel().consumerCount("witness") == sessions.size());
         Channel reader = cluster.connect(node).createChannel();
         for (CoreClient client : CoreClient.values()) {
@@ -182,14 +183,14 @@ class CoreFailoverTest {
         ServerLocator locator =
                 cluster.closing(ActiveMQClient.createServerLocator("tcp://127.0.0.1:" + cluster.port("a")));
         locator.createSessionFactory();
-        await().atMost(TIMEOUT).untilAsserted(() -> assertThat(locator.getTopology().getMembers())
+        await().untilAsserted(() -> assertThat(locator.getTopology().getMembers())
                 .map(member -> member.getPrimary().getParams().get("port") + " " + backupOf(member))
                 .containsExactlyInAnyOrder(cluster.port("a") + " b", cluster.port("b") + " c",
                         cluster.port("c") + " a"));
 
         cluster.node("b").stop();
 
-        await().atMost(TIMEOUT).untilAsserted(() -> assertThat(locator.getTopology().getMembers())
+        await().untilAsserted(() -> assertThat(locator.getTopology().getMembers())
                 .map(member -> member.getPrimary().getParams().get("port") + " " + backupOf(member))
                 .contains(cluster.port("a") + " c"));
     }

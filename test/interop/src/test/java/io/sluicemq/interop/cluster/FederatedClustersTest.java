@@ -1,6 +1,5 @@
 package io.sluicemq.interop.cluster;
 
-import static io.sluicemq.harness.EmbeddedCluster.TIMEOUT;
 import static io.sluicemq.harness.EmbeddedCluster.drain;
 import static io.sluicemq.harness.EmbeddedCluster.publish;
 import static org.assertj.core.api.Assertions.assertThat;
@@ -79,7 +78,7 @@ class FederatedClustersTest {
             channel.basicQos(10);
             String consumer = channel.basicConsume(
                     "jobs", (tag, job) -> bodies.add(new String(job.getBody(), StandardCharsets.UTF_8)), tag -> {});
-            await().atMost(TIMEOUT).until(() -> bodies.size() == 10);
+            await().until(() -> bodies.size() == 10);
             channel.basicCancel(consumer);
             channel.txSelect();
             channel.basicAck(10, true);

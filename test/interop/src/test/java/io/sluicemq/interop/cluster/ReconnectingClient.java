@@ -1,6 +1,5 @@
 package io.sluicemq.interop.cluster;
 
-import static io.sluicemq.harness.EmbeddedCluster.TIMEOUT;
 import static io.sluicemq.harness.EmbeddedCluster.publish;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
@@ -17,6 +16,7 @@ import com.rabbitmq.client.amqp.Resource;
 import com.rabbitmq.client.amqp.impl.AmqpEnvironmentBuilder;
 import io.sluicemq.harness.EmbeddedCluster;
 import io.sluicemq.interop.qpid.QpidClient;
+import io.sluicemq.testkit.TestDeadline;
 import jakarta.jms.JMSContext;
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
@@ -149,7 +149,7 @@ enum ReconnectingClient {
             Session session = connection.createSession(false, Session.AUTO_ACKNOWLEDGE);
             var producer = session.createProducer(new AMQQueue("amq.direct", name()));
             return (body, reconnects) -> {
-                await().atMost(TIMEOUT).until(() -> reconnects == 0
+                await().atMost(TestDeadline.DURATION).until(() -> reconnects == 0
                         || (connection.getLastFailoverTime() > 0 && !connection.isFailingOver()));
                 producer.send(session.createTextMessage(body));
             };

@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import com.rabbitmq.client.Channel;
 import com.rabbitmq.client.Connection;
+import io.sluicemq.testkit.TestDeadline;
 import java.net.URI;
 import java.net.http.HttpClient;
 import java.net.http.HttpRequest;
@@ -127,7 +128,7 @@ final class AddressClients implements AutoCloseable {
 
     static void send(Sender sender, Message<String> message) throws Exception {
         Tracker tracker = sender.send(message.durable(true))
-                .awaitSettlement(ContractFixture.TIMEOUT.toSeconds(), TimeUnit.SECONDS);
+                .awaitSettlement(TestDeadline.SECONDS, TimeUnit.SECONDS);
         assertThat(tracker.remoteState().isAccepted()).as("the outcome %s", tracker.remoteState().getType()).isTrue();
     }
 

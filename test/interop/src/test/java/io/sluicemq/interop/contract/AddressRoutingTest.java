@@ -13,6 +13,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.sluicemq.importer.ConfigImporter;
 import io.sluicemq.server.InternalBroker;
+import io.sluicemq.testkit.TestDeadline;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
@@ -210,8 +211,8 @@ class AddressRoutingTest {
         clients.sendWithoutType("prices.eu", "topic");
         send(clients.core(), "jobs", null, "core", Map.of());
 
-        assertThat(first.receive(15, TimeUnit.SECONDS)).isNotNull();
-        assertThat(second.receive(15, TimeUnit.SECONDS)).isNotNull();
+        assertThat(first.receive(TestDeadline.SECONDS, TimeUnit.SECONDS)).isNotNull();
+        assertThat(second.receive(TestDeadline.SECONDS, TimeUnit.SECONDS)).isNotNull();
         clients.session(QPID_JMS).consume(queue("jobs")).take("core");
         assertThatThrownBy(() -> clients.counts("prices.eu")).hasStackTraceContaining("NOT_FOUND");
     }

@@ -12,6 +12,7 @@ import io.sluicemq.interop.contract.ContractSession.AckMode;
 import io.sluicemq.interop.lab.WhyCommand;
 import io.sluicemq.server.InternalBroker;
 import io.sluicemq.testkit.PagingFault;
+import io.sluicemq.testkit.TestDeadline;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -21,7 +22,6 @@ import java.util.concurrent.Future;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Tag;
-import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.Arguments;
@@ -32,7 +32,6 @@ import org.junit.jupiter.params.provider.MethodSource;
  * A connection that is blocked on one destination keeps sending to another, whatever blocks it. An alarm affects a whole
  * broker, so each case has its own.
  */
-@Timeout(60)
 @Tag("full")
 class BlockedDestinationTest {
 
@@ -161,7 +160,7 @@ class BlockedDestinationTest {
     @EnumSource
     void shouldPublishToAnotherTopicOverMqtt(Cause cause) throws Exception {
         block(cause);
-        try (RawMqttClient gateway = new RawMqttClient(broker.amqpPort(), 5, ContractFixture.TIMEOUT)) {
+        try (RawMqttClient gateway = new RawMqttClient(broker.amqpPort(), 5, TestDeadline.DURATION)) {
             gateway.connect("gateway", true, "", null, "guest", "guest");
             int id = 0;
             for (String text : numbers(1, 400)) { // enough to move to the journal

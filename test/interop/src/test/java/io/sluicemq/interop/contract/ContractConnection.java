@@ -3,6 +3,7 @@ package io.sluicemq.interop.contract;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.sluicemq.interop.contract.ContractSession.AckMode;
+import io.sluicemq.testkit.TestDeadline;
 import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.TimeUnit;
@@ -28,7 +29,7 @@ abstract class ContractConnection {
     }
 
     final Exception awaitError() throws InterruptedException {
-        Exception error = errors.poll(ContractFixture.TIMEOUT.toMillis(), TimeUnit.MILLISECONDS);
+        Exception error = errors.poll(TestDeadline.MILLIS, TimeUnit.MILLISECONDS);
         assertThat(error).as("an asynchronous error").isNotNull();
         return error;
     }

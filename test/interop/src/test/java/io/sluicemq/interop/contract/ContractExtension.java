@@ -2,6 +2,7 @@ package io.sluicemq.interop.contract;
 
 import static org.junit.jupiter.api.Assertions.assertTimeoutPreemptively;
 
+import io.sluicemq.testkit.TestDeadline;
 import java.io.IOException;
 import java.lang.reflect.Method;
 import java.util.Arrays;
@@ -109,7 +110,7 @@ final class ContractExtension implements TestTemplateInvocationContextProvider {
                 throws IOException {
             try {
                 // Preemptive, because some blocked clients ignore interrupts.
-                assertTimeoutPreemptively(ContractFixture.TIMEOUT.multipliedBy(3), () -> {
+                assertTimeoutPreemptively(TestDeadline.WHOLE_TEST, () -> {
                     invocation.proceed();
                     ((ContractFixture) call.getArguments().getFirst()).cleanUp();
                 });

@@ -9,6 +9,7 @@ import io.sluicemq.interop.contract.ContractDestination.Kind;
 import io.sluicemq.interop.contract.ContractSession.Receiver;
 import io.sluicemq.server.AddressOptions;
 import io.sluicemq.testkit.TcpProxy;
+import io.sluicemq.testkit.TestDeadline;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -22,9 +23,6 @@ import org.awaitility.core.ThrowingRunnable;
 
 /** One test's client, connections and destinations. The broker is empty before and after each test. */
 final class ContractFixture {
-
-    /** The limit for an expected event. Passing tests never wait for it. */
-    static final Duration TIMEOUT = Duration.ofSeconds(Long.getLong("contract.timeout", 15));
 
     static final String SUBSCRIPTION = "subscription";
 
@@ -210,7 +208,7 @@ final class ContractFixture {
                 .dontCatchUncaughtExceptions()
                 .pollDelay(Duration.ZERO)
                 .pollInterval(Duration.ofMillis(5))
-                .atMost(TIMEOUT)
+                .atMost(TestDeadline.DURATION)
                 .untilAsserted(assertion);
     }
 

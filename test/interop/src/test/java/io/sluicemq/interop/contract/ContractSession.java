@@ -2,6 +2,7 @@ package io.sluicemq.interop.contract;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.sluicemq.testkit.TestDeadline;
 import java.util.Map;
 
 /** The operations that a JMS session and an AMQP 0-9-1 channel have in common. */
@@ -26,7 +27,7 @@ interface ContractSession {
         void close() throws Exception;
 
         default ContractMessage receive() throws Exception {
-            ContractMessage message = poll(ContractFixture.TIMEOUT.toMillis());
+            ContractMessage message = poll(TestDeadline.MILLIS);
             assertThat(message).as("the next message").isNotNull();
             return message;
         }

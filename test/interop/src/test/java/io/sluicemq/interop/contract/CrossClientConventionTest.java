@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.sluicemq.server.InternalBroker;
+import io.sluicemq.testkit.TestDeadline;
 import jakarta.jms.Connection;
 import jakarta.jms.DeliveryMode;
 import jakarta.jms.InvalidSelectorException;
@@ -31,7 +32,6 @@ import org.junit.jupiter.params.provider.MethodSource;
 /** The conventions that must hold between the clients of different brokers. */
 @Tag("full")
 class CrossClientConventionTest {
-    private static final long TIMEOUT_MILLIS = 15_000;
     private static final long TTL_MILLIS = 3_600_000;
     private static final List<ContractClient> CLIENTS = List.of(ContractClient.ACTIVEMQ_6, ContractClient.QPID_JMS,
             ContractClient.ARTEMIS, ContractClient.QPID_0_10, ContractClient.QPID_0_9_1);
@@ -101,14 +101,14 @@ class CrossClientConventionTest {
         request.setJMSReplyTo(queue(requester, asking, replies));
         asking.createProducer(queue(requester, asking, requests)).send(request);
 
-        Message received = answering.createConsumer(queue(responder, answering, requests)).receive(TIMEOUT_MILLIS);
+        Message received = answering.createConsumer(queue(responder, answering, requests)).receive(TestDeadline.MILLIS);
         Message reply = answering.createTextMessage("reply");
         reply.setJMSCorrelationID(received.getJMSMessageID());
         answering.createProducer(queue(responder, answering, replies)).send(reply);
 
         String id = request.getJMSMessageID();
         Message answer = asking.createConsumer(queue(requester, asking, replies), "JMSCorrelationID = '" + id + "'")
-                .receive(TIMEOUT_MILLIS);
+                .receive(TestDeadline.MILLIS);
         assertThat(answer.getJMSCorrelationID()).isEqualTo(id);
     }
 
@@ -130,7 +130,7 @@ class CrossClientConventionTest {
             producer.send(message, DeliveryMode.PERSISTENT, 4, TTL_MILLIS);
         }
         TextMessage received =
-                (TextMessage) receiving.createConsumer(queue(receiver, receiving, name)).receive(TIMEOUT_MILLIS);
+                (TextMessage) receiving.createConsumer(queue(receiver, receiving, name)).receive(TestDeadline.MILLIS);
         assertThat(received.getText()).isEqualTo("after 50");
         assertThat(received.getJMSExpiration()).isGreaterThanOrEqualTo(message.getJMSExpiration() + 50);
         assertThat(received.propertyExists("AMQ_SCHEDULED_DELAY")).as("a forwarded copy is not delayed").isFalse();
@@ -146,7 +146,7 @@ class CrossClientConventionTest {
         message.setLongProperty("AMQ_SCHEDULED_DELAY", TTL_MILLIS);
         message.setStringProperty("scheduledJobId", "ID:1");
         session.createProducer(queue).send(message);
-        assertThat(session.createConsumer(queue).receive(TIMEOUT_MILLIS)).isNotNull();
+        assertThat(session.createConsumer(queue).receive(TestDeadline.MILLIS)).isNotNull();
         message.setIntProperty("AMQ_SCHEDULED_REPEAT", 2);
         assertThatThrownBy(() -> session.createProducer(queue).send(message))
                 .hasMessageContaining("AMQ_SCHEDULED_REPEAT");

@@ -10,6 +10,7 @@ import com.rabbitmq.client.amqp.impl.AmqpEnvironmentBuilder;
 import io.sluicemq.api.admin.Counter;
 import io.sluicemq.interop.lab.InteropFixture;
 import io.sluicemq.server.InternalBroker;
+import io.sluicemq.testkit.TestDeadline;
 import java.util.Date;
 import java.util.List;
 import java.util.Map;
@@ -66,7 +67,7 @@ class DiscardAnnotationsTest {
     private static Message receive(String queue) throws Exception {
         CompletableFuture<Message> received = new CompletableFuture<>();
         connection.consumerBuilder().queue(queue).messageHandler((_, message) -> received.complete(message)).build();
-        return received.get(30, TimeUnit.SECONDS);
+        return received.get(TestDeadline.SECONDS, TimeUnit.SECONDS);
     }
 
     private static void publish(String queue, int paddingBytes) {

@@ -9,6 +9,7 @@ import io.sluicemq.interop.contract.ContractSession.AckMode;
 import io.sluicemq.interop.contract.ContractSession.Receiver;
 import io.sluicemq.interop.lab.BugReport;
 import io.sluicemq.interop.lab.Spec;
+import io.sluicemq.testkit.TestDeadline;
 import jakarta.jms.DeliveryMode;
 import jakarta.jms.JMSException;
 import jakarta.jms.Message;
@@ -118,7 +119,7 @@ class FilterContractTest {
         JmsContractSession receiving = fixture.jmsSession();
         Message received = receiving.jms
                 .createConsumer(receiving.resolve(queue), "JMSXUserID IS NULL OR JMSXUserID <> 'somebody'")
-                .receive(ContractFixture.TIMEOUT.toMillis());
+                .receive(TestDeadline.MILLIS);
 
         assertThat(received.getStringProperty("JMSXUserID")).isIn(null, ContractBroker.USER);
     }

@@ -7,6 +7,7 @@ import io.sluicemq.cli.admin.DeclareCommand;
 import io.sluicemq.cli.admin.ReplayCommand;
 import io.sluicemq.cli.admin.TraceCommand;
 import io.sluicemq.server.InternalBroker;
+import io.sluicemq.testkit.TestDeadline;
 import jakarta.jms.Message;
 import java.io.IOException;
 import java.io.PrintWriter;
@@ -98,7 +99,7 @@ class HistoryClientsTest {
     @Test
     void shouldTraceAnMqttMessage() throws Exception {
         String traceId = "4bf92f3577b34da6a3ce929d0e0e4736";
-        long timeout = ContractFixture.TIMEOUT.toMillis();
+        long timeout = TestDeadline.MILLIS;
         MqttAsyncClient paho =
                 new MqttAsyncClient("tcp://127.0.0.1:" + broker.amqpPort(), "sensor", new MemoryPersistence());
         MqttConnectionOptions options = new MqttConnectionOptions();

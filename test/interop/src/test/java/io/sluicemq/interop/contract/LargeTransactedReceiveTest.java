@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assertions.catchException;
 import com.rabbitmq.client.Channel;
 import com.rabbitmq.client.MessageProperties;
 import io.sluicemq.server.InternalBroker;
+import io.sluicemq.testkit.TestDeadline;
 import jakarta.jms.JMSException;
 import jakarta.jms.MessageConsumer;
 import java.nio.file.Files;
@@ -68,7 +69,7 @@ class LargeTransactedReceiveTest {
                 }
             }, _ -> {});
 
-            assertThat(reason.get(2, TimeUnit.MINUTES)).contains("limits.message-memory");
+            assertThat(reason.get(TestDeadline.SECONDS, TimeUnit.SECONDS)).contains("limits.message-memory");
             ContractFixture.eventually(() -> assertThat(admin.messageCount("q")).isEqualTo(COUNT));
         }
     }
@@ -94,7 +95,7 @@ class LargeTransactedReceiveTest {
                 .createConsumer(session.resolve(new ContractDestination(ContractDestination.Kind.QUEUE, "q", null)));
         int received = 0;
         try {
-            while (consumer.receive(ContractFixture.TIMEOUT.toMillis()) != null) {
+            while (consumer.receive(TestDeadline.MILLIS) != null) {
                 assertThat(++received).isLessThan(COUNT);
             }
         } catch (JMSException e) {

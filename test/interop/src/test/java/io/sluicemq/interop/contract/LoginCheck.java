@@ -2,6 +2,7 @@ package io.sluicemq.interop.contract;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.sluicemq.testkit.TestDeadline;
 import java.nio.charset.StandardCharsets;
 import java.util.List;
 import java.util.UUID;
@@ -44,7 +45,7 @@ public final class LoginCheck {
         try {
             client.subscribe(id, 0, (_, message) -> received.complete(message.toString()));
             client.publish(id, "hello".getBytes(StandardCharsets.UTF_8), 1, false);
-            assertThat(received).succeedsWithin(ContractFixture.TIMEOUT).isEqualTo("hello");
+            assertThat(received).succeedsWithin(TestDeadline.DURATION).isEqualTo("hello");
         } finally {
             client.disconnect(0);
             client.close(true);

@@ -8,6 +8,7 @@ import com.rabbitmq.client.Channel;
 import com.rabbitmq.client.ConnectionFactory;
 import com.rabbitmq.client.MessageProperties;
 import io.sluicemq.harness.BrokerProcess;
+import io.sluicemq.testkit.TestDeadline;
 import jakarta.jms.BytesMessage;
 import jakarta.jms.Connection;
 import jakarta.jms.DeliveryMode;
@@ -15,7 +16,6 @@ import jakarta.jms.MessageConsumer;
 import jakarta.jms.MessageProducer;
 import jakarta.jms.Session;
 import java.nio.ByteBuffer;
-import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
@@ -29,17 +29,14 @@ import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Tag;
-import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.EnumSource;
 
 /** Hundreds of connections at a full {@code block} queue, on a small heap and with default limits. */
 @Tag("full")
-@Timeout(300)
 class ManyBlockedConnectionsTest {
 
-    private static final int TIMEOUT_MILLIS = 120_000;
     private static final String FULL = "full";
     private static final int CAPACITY = 20;
 
@@ -57,7 +54,7 @@ class ManyBlockedConnectionsTest {
         threads.invokeAll(connections.stream().<Callable<Void>>map(connection -> () -> {
             connection.close();
             return null;
-        }).toList(), 10, TimeUnit.SECONDS);
+        }).toList(), TestDeadline.SECONDS, TimeUnit.SECONDS);
         threads.shutdownNow();
     }
 
@@ -115,7 +112,7 @@ class ManyBlockedConnectionsTest {
             }));
         }
         passThrough("tenant");
-        awaitMetrics(broker::httpGet, Duration.ofMillis(TIMEOUT_MILLIS),
+        awaitMetrics(broker::httpGet,
                 metrics -> assertThat(valueOf(metrics, "sluicemq_producers_blocked")).isGreaterThanOrEqualTo(count));
 
         passThrough("tenant");
@@ -126,7 +123,7 @@ class ManyBlockedConnectionsTest {
 
         drain(client, count, messages, bytes);
         for (Future<?> send : sends) {
-            send.get(TIMEOUT_MILLIS, TimeUnit.MILLISECONDS);
+            send.get(TestDeadline.MILLIS, TimeUnit.MILLISECONDS);
         }
     }
 
@@ -141,7 +138,7 @@ class ManyBlockedConnectionsTest {
         for (int i = 0; i < CAPACITY; i++) {
             channel.basicPublish("", FULL, null, new byte[1]);
         }
-        channel.waitForConfirmsOrDie(TIMEOUT_MILLIS);
+        channel.waitForConfirmsOrDie(TestDeadline.MILLIS);
     }
 
     /** A bystander passes a small and a large message through an empty queue. */
@@ -150,7 +147,7 @@ class ManyBlockedConnectionsTest {
         channel.queueDeclare("bystander", true, false, false, Map.of());
         for (int bytes : new int[] {10, 2 << 20}) {
             channel.basicPublish("", "bystander", MessageProperties.PERSISTENT_BASIC, body(0, 0, bytes));
-            channel.waitForConfirmsOrDie(TIMEOUT_MILLIS);
+            channel.waitForConfirmsOrDie(TestDeadline.MILLIS);
             assertThat(channel.basicGet("bystander", true).getBody()).isEqualTo(body(0, 0, bytes));
         }
     }
@@ -191,7 +188,7 @@ class ManyBlockedConnectionsTest {
         factory.setPort(broker.port());
         factory.setVirtualHost(virtualHost);
         factory.setAutomaticRecoveryEnabled(false);
-        factory.setHandshakeTimeout(TIMEOUT_MILLIS);
+        factory.setHandshakeTimeout(TestDeadline.MILLIS);
         if (!obeysFlow) {
             factory.setClientProperties(Map.of("product", "test"));
         }
@@ -217,7 +214,7 @@ class ManyBlockedConnectionsTest {
             return (queue, body) -> {
                 channel.basicPublish("", queue, confirmed ? MessageProperties.PERSISTENT_BASIC : null, body);
                 if (confirmed) {
-                    channel.waitForConfirmsOrDie(TIMEOUT_MILLIS);
+                    channel.waitForConfirmsOrDie(TestDeadline.MILLIS);
                 }
             };
         }
@@ -235,12 +232,12 @@ class ManyBlockedConnectionsTest {
         if (client == ContractClient.RABBITMQ) {
             BlockingQueue<byte[]> bodies = new LinkedBlockingQueue<>();
             channel("/").basicConsume(queue, true, (_, delivery) -> bodies.add(delivery.getBody()), _ -> {});
-            return () -> bodies.poll(TIMEOUT_MILLIS, TimeUnit.MILLISECONDS);
+            return () -> bodies.poll(TestDeadline.MILLIS, TimeUnit.MILLISECONDS);
         }
         Session session = session(client, false);
         MessageConsumer consumer = session.createConsumer(session.createQueue(queue));
         return () -> {
-            BytesMessage message = (BytesMessage) consumer.receive(TIMEOUT_MILLIS);
+            BytesMessage message = (BytesMessage) consumer.receive(TestDeadline.MILLIS);
             byte[] body = new byte[(int) message.getBodyLength()];
             message.readBytes(body);
             return body;

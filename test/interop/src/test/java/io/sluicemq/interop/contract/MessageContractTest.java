@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.sluicemq.interop.contract.ContractDestination.Kind;
 import io.sluicemq.interop.contract.ContractSession.Receiver;
 import io.sluicemq.interop.lab.Spec;
+import io.sluicemq.testkit.TestDeadline;
 import jakarta.jms.BytesMessage;
 import jakarta.jms.DeliveryMode;
 import jakarta.jms.JMSException;
@@ -93,7 +94,7 @@ class MessageContractTest {
             sent.setJMSType("order");
             sending.producer(queue).send(sent, deliveryMode, 7, Duration.ofHours(1).toMillis());
 
-            Message message = consumer.receive(ContractFixture.TIMEOUT.toMillis());
+            Message message = consumer.receive(TestDeadline.MILLIS);
             assertThat(message).isNotNull();
             assertThat(message.getJMSDeliveryMode()).isEqualTo(deliveryMode);
             assertHeaders(message, sent);

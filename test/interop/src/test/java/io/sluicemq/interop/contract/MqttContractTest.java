@@ -4,6 +4,7 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.sluicemq.harness.RawMqttClient;
+import io.sluicemq.testkit.TestDeadline;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.BlockingQueue;
@@ -32,7 +33,7 @@ class MqttContractTest {
         MqttConnectionOptions options = new MqttConnectionOptions();
         options.setUserName(ContractBroker.USER);
         options.setPassword(ContractBroker.PASSWORD.getBytes(UTF_8));
-        long timeout = ContractFixture.TIMEOUT.toMillis();
+        long timeout = TestDeadline.MILLIS;
         paho.connect(options).waitForCompletion(timeout);
         try {
             MqttProperties subscription = new MqttProperties();
@@ -74,7 +75,7 @@ class MqttContractTest {
         String name = fixture.topic().name();
         ContractSession.Receiver receiver = fixture.session().consume(topic(name + ".*"));
         // By default, Qpid JMS hides the properties whose names are not Java identifiers.
-        try (RawMqttClient publisher = new RawMqttClient(fixture.port(), 5, ContractFixture.TIMEOUT);
+        try (RawMqttClient publisher = new RawMqttClient(fixture.port(), 5, TestDeadline.DURATION);
                 var lenient = fixture.client != ContractClient.QPID_JMS
                         ? null
                         : new JmsConnectionFactory(
@@ -90,7 +91,7 @@ class MqttContractTest {
                 assertThat(received.text()).isEqualTo("text");
                 Object topic = second == null
                         ? received.properties().get("x-mqtt-topic")
-                        : second.receive(ContractFixture.TIMEOUT.toMillis()).getObjectProperty("x-mqtt-topic");
+                        : second.receive(TestDeadline.MILLIS).getObjectProperty("x-mqtt-topic");
                 assertThat(topic).withFailMessage("The topic changed")
                         .hasToString(name + "/" + level);
             }

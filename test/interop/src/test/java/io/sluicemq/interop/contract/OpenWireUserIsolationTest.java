@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.sluicemq.interop.lab.InteropFixture;
+import io.sluicemq.testkit.TestDeadline;
 import jakarta.jms.Connection;
 import jakarta.jms.Destination;
 import jakarta.jms.InvalidDestinationException;
@@ -71,7 +72,7 @@ class OpenWireUserIsolationTest {
             request.setJMSReplyTo(known);
             session.createProducer(session.createQueue("readable.q")).send(request);
             MessageConsumer requests = watching.createConsumer(watching.createQueue("readable.q"));
-            Destination replyTo = requests.receive(ContractFixture.TIMEOUT.toMillis()).getJMSReplyTo();
+            Destination replyTo = requests.receive(TestDeadline.MILLIS).getJMSReplyTo();
             assertThat(other.isDeleted((ActiveMQDestination) replyTo)).isFalse();
 
             known.delete();
@@ -102,7 +103,7 @@ class OpenWireUserIsolationTest {
             request.setJMSReplyTo(temporary);
             Queue requests = session.createQueue("readable.requests" + topic);
             session.createProducer(requests).send(request);
-            long timeout = ContractFixture.TIMEOUT.toMillis();
+            long timeout = TestDeadline.MILLIS;
             Destination replyTo = foreign.createConsumer(requests).receive(timeout).getJMSReplyTo();
             foreign.createProducer(replyTo).send(foreign.createTextMessage("reply"));
             assertThat(replies.receive(timeout).getBody(String.class)).isEqualTo("reply");

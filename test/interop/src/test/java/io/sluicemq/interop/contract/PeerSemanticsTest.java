@@ -14,6 +14,7 @@ import io.sluicemq.interop.contract.ContractSession.Receiver;
 import io.sluicemq.interop.qpid.QpidClient;
 import io.sluicemq.server.InternalBroker;
 import io.sluicemq.testkit.Checkout;
+import io.sluicemq.testkit.TestDeadline;
 import jakarta.jms.Connection;
 import jakarta.jms.DeliveryMode;
 import jakarta.jms.Destination;
@@ -50,7 +51,6 @@ import org.junit.jupiter.params.provider.ValueSource;
 class PeerSemanticsTest {
 
     private static final String USER = "guest";
-    private static final long TIMEOUT_MILLIS = ContractFixture.TIMEOUT.toMillis();
     private static final String CONFIGURATION = """
             storage: {segment-size: 4MiB}
             virtual-hosts: [/, shop]
@@ -132,7 +132,7 @@ class PeerSemanticsTest {
     }
 
     private static void reject(MessageConsumer consumer) throws Exception {
-        Message message = consumer.receive(TIMEOUT_MILLIS);
+        Message message = consumer.receive(TestDeadline.MILLIS);
         message.setIntProperty("JMS_AMQP_ACK_TYPE", 2);
         message.acknowledge();
     }
@@ -143,17 +143,17 @@ class PeerSemanticsTest {
         admin.queueDeclare("own.q", true, false, false, Map.of("x-qpid-maximum-delivery-count", 3));
         publish("own.q", 1, 0);
         publish("own.q", 2, 0);
-        admin.waitForConfirmsOrDie(TIMEOUT_MILLIS);
+        admin.waitForConfirmsOrDie(TestDeadline.MILLIS);
         Session session = qpid(version, "", Session.SESSION_TRANSACTED);
         MessageConsumer consumer =
                 session.createConsumer(session.createQueue("BURL:direct://amq.direct//own.q?durable='true'"));
 
         for (int i = 0; i < 3; i++) {
-            assertThat(consumer.receive(TIMEOUT_MILLIS).getJMSPriority()).isEqualTo(1);
+            assertThat(consumer.receive(TestDeadline.MILLIS).getJMSPriority()).isEqualTo(1);
             session.rollback();
         }
 
-        assertThat(consumer.receive(TIMEOUT_MILLIS).getJMSPriority()).isEqualTo(2);
+        assertThat(consumer.receive(TestDeadline.MILLIS).getJMSPriority()).isEqualTo(2);
         session.commit();
         eventually(() -> assertThat(server.counters().queues()).isEqualTo(2));
         eventually(() -> assertThat(admin.messageCount("failed.own.q")).isOne());
@@ -167,12 +167,12 @@ class PeerSemanticsTest {
         for (int i = 1; i <= 3; i++) {
             publish("q", i, 0);
         }
-        admin.waitForConfirmsOrDie(TIMEOUT_MILLIS);
+        admin.waitForConfirmsOrDie(TestDeadline.MILLIS);
         Session session = qpid("0-91", "", rejects,
                 action.equals("rollback") ? Session.SESSION_TRANSACTED : Session.CLIENT_ACKNOWLEDGE);
         MessageConsumer consumer =
                 session.createConsumer(session.createQueue("BURL:direct://amq.direct//q?durable='true'"));
-        assertThat(consumer.receive(TIMEOUT_MILLIS).getJMSPriority()).isOne();
+        assertThat(consumer.receive(TestDeadline.MILLIS).getJMSPriority()).isOne();
         eventually(() -> assertThat(server.counters().unsettledMessages()).isEqualTo(3));
 
         switch (action) {
@@ -184,7 +184,7 @@ class PeerSemanticsTest {
         if (action.equals("close")) {
             eventually(() -> assertThat(admin.messageCount("q")).isEqualTo(3));
         } else {
-            assertThat(consumer.receive(TIMEOUT_MILLIS).getJMSPriority()).isEqualTo(2);
+            assertThat(consumer.receive(TestDeadline.MILLIS).getJMSPriority()).isEqualTo(2);
             awaitStored(2);
         }
     }
@@ -207,7 +207,7 @@ class PeerSemanticsTest {
             message.setIntProperty("JMSXGroupSeq", sequence);
             session.createProducer(queue).send(message);
             if (received.size() < 3) {
-                received.add(owner.receive(TIMEOUT_MILLIS).getIntProperty("JMSXGroupSeq"));
+                received.add(owner.receive(TestDeadline.MILLIS).getIntProperty("JMSXGroupSeq"));
             }
             if (received.size() == 1) { // this consumer is preferred for every group that has no owner
                 admin.basicConsume("q", true, Map.of("x-priority", 10), (_, _) -> {}, _ -> {});
@@ -240,7 +240,7 @@ class PeerSemanticsTest {
 
         session.createProducer(null).send(session.createQueue("both"), message);
 
-        assertThat(subscriber.receive(TIMEOUT_MILLIS)).isNotNull();
+        assertThat(subscriber.receive(TestDeadline.MILLIS)).isNotNull();
     }
 
     /** The core refuses arguments, destinations and selectors from the list itself, but only protocols see these. */
@@ -378,17 +378,17 @@ class PeerSemanticsTest {
         for (int priority : List.of(2, 4, 3, 5, 9)) {
             publish("q", priority, 0);
         }
-        admin.waitForConfirmsOrDie(TIMEOUT_MILLIS);
+        admin.waitForConfirmsOrDie(TestDeadline.MILLIS);
         stop();
         start();
         admin.queueDeclare("q", true, false, false, Map.of("qpid.priorities", 3));
         publish("q", 4, 0);
-        admin.waitForConfirmsOrDie(TIMEOUT_MILLIS);
+        admin.waitForConfirmsOrDie(TestDeadline.MILLIS);
 
         Session session = qpid("0-10", "", Session.AUTO_ACKNOWLEDGE);
         MessageConsumer consumer = session.createConsumer(session.createQueue("ADDR:q"));
         for (int priority : List.of(5, 9, 4, 4, 2, 3)) {
-            assertThat(consumer.receive(TIMEOUT_MILLIS).getJMSPriority()).isEqualTo(priority);
+            assertThat(consumer.receive(TestDeadline.MILLIS).getJMSPriority()).isEqualTo(priority);
         }
     }
 
@@ -412,7 +412,7 @@ class PeerSemanticsTest {
         assertReaches(() -> server.counters().parkedMessages(), 1);
         admin.basicGet("q", true);
 
-        sending.get(TIMEOUT_MILLIS, TimeUnit.MILLISECONDS);
+        sending.get(TestDeadline.MILLIS, TimeUnit.MILLISECONDS);
         eventually(() -> assertThat(admin.messageCount("q")).isEqualTo(3));
     }
 
@@ -453,8 +453,8 @@ class PeerSemanticsTest {
             session.createProducer(session.createTopic("news")).send(session.createTextMessage("" + i));
         }
 
-        assertThat(bounded.receive(TIMEOUT_MILLIS).getBody(String.class)).isEqualTo("7");
-        assertThat(durable.receive(TIMEOUT_MILLIS).getBody(String.class)).isEqualTo("0");
+        assertThat(bounded.receive(TestDeadline.MILLIS).getBody(String.class)).isEqualTo("7");
+        assertThat(durable.receive(TestDeadline.MILLIS).getBody(String.class)).isEqualTo("0");
     }
 
     @ParameterizedTest

@@ -9,6 +9,8 @@ import io.sluicemq.interop.lab.InteropFixture;
 import io.sluicemq.interop.qpid.QpidClient;
 import io.sluicemq.server.AddressOptions;
 import io.sluicemq.server.SlowConsumerOptions;
+import io.sluicemq.testkit.ShortWait;
+import io.sluicemq.testkit.TestDeadline;
 import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.BlockingQueue;
@@ -51,7 +53,7 @@ class QpidAckModeSlowConsumerTest {
         Session session = connection.createSession(false, mode);
         MessageConsumer consumer = session.createConsumer(session.createTopic("BURL:topic://amq.topic/prices/"));
         publish();
-        assertThat(consumer.receive(ContractFixture.TIMEOUT.toMillis())).isNotNull();
+        assertThat(consumer.receive(TestDeadline.MILLIS)).isNotNull();
 
         expectDisconnection(problems);
         close(connection);
@@ -99,7 +101,7 @@ class QpidAckModeSlowConsumerTest {
         session.createConsumer(session.createTopic("BURL:topic://amq.topic/prices/"))
                 .setMessageListener(_ -> {
                     try {
-                        resume.await(2, TimeUnit.SECONDS);
+                        resume.await(ShortWait.millis(2_000), TimeUnit.MILLISECONDS);
                     } catch (InterruptedException sessionClosed) {
                         Thread.currentThread().interrupt();
                     }
@@ -124,7 +126,7 @@ class QpidAckModeSlowConsumerTest {
             Session session = connection.createSession(false, NO_ACKNOWLEDGE);
             MessageConsumer consumer = session.createConsumer(session.createTopic("BURL:topic://amq.topic/prices/"));
             publish();
-            assertThat(consumer.receive(ContractFixture.TIMEOUT.toMillis())).isNotNull();
+            assertThat(consumer.receive(TestDeadline.MILLIS)).isNotNull();
             InteropFixture.until("the queue is empty", () -> BROKER.server().counters().readyMessages()
                     + BROKER.server().counters().unsettledMessages() == 0);
         } finally {
@@ -158,7 +160,7 @@ class QpidAckModeSlowConsumerTest {
                         .messageCount(5)
                         .checkPeriod(Duration.ofMillis(100)))));
 
-        JMSException error = problems.poll(ContractFixture.TIMEOUT.toSeconds(), TimeUnit.SECONDS);
+        JMSException error = problems.poll(TestDeadline.SECONDS, TimeUnit.SECONDS);
         assertThat(error).hasMessageContaining("Consuming too slow.");
         assertThat(error.getErrorCode()).isEqualTo("506");
     }

@@ -9,6 +9,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.sluicemq.importer.ConfigImporter;
 import io.sluicemq.interop.contract.ContractSession.Receiver;
 import io.sluicemq.server.InternalBroker;
+import io.sluicemq.testkit.TestDeadline;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -32,7 +33,6 @@ import org.apache.qpid.protonj2.client.Message;
 import org.apache.qpid.protonj2.client.Sender;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
-import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 
 /**
@@ -40,7 +40,6 @@ import org.junit.jupiter.api.io.TempDir;
  * An address has two anycast queues, two multicast queues, or all four. Each producer sends two messages, so each queue
  * that it reaches must get one if it is anycast and both if it is multicast.
  */
-@Timeout(300)
 @Tag("full")
 class RoutingMatrixTest {
 
@@ -314,7 +313,7 @@ class RoutingMatrixTest {
     private static void drain(String description, Receiver receiver, List<String> expected) throws Exception {
         List<String> received = new ArrayList<>();
         while (received.size() < expected.size()
-                && receiver.poll(ContractFixture.TIMEOUT.toMillis()) instanceof ContractMessage message) {
+                && receiver.poll(TestDeadline.MILLIS) instanceof ContractMessage message) {
             received.add(message.text());
             receiver.settle();
         }

@@ -10,10 +10,10 @@ import com.rabbitmq.client.GetResponse;
 import com.rabbitmq.client.MessageProperties;
 import io.sluicemq.metadata.config.format.ConfigException;
 import io.sluicemq.server.InternalBroker;
+import io.sluicemq.testkit.TestDeadline;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -94,7 +94,7 @@ class RoutingRulesTest {
 
     private void publish(String exchange, String key, String body) throws Exception {
         channel.basicPublish(exchange, key, MessageProperties.PERSISTENT_BASIC, body.getBytes(StandardCharsets.UTF_8));
-        channel.waitForConfirmsOrDie(30_000);
+        channel.waitForConfirmsOrDie(TestDeadline.MILLIS);
     }
 
     private List<String> drain(String queue) throws Exception {
@@ -122,7 +122,7 @@ class RoutingRulesTest {
         broker.reload();
         publish("", "orders", "b");
 
-        Awaitility.await().atMost(Duration.ofSeconds(60))
+        Awaitility.await()
                 .until(() -> channel.messageCount("exact") + channel.messageCount("all") <= 5);
         assertThat(drain("exact")).containsExactly("a", "b");
         assertThat(drain("all")).containsExactly("kept", "a", "b");

@@ -5,6 +5,7 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import io.sluicemq.harness.StompClient;
 import io.sluicemq.interop.contract.ContractDestination.Kind;
 import io.sluicemq.interop.contract.ContractSession.AckMode;
+import io.sluicemq.testkit.TestDeadline;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -23,7 +24,7 @@ final class StompContractDriver implements ContractDriver {
 
     @Override
     public ContractConnection connect(Settings settings) throws IOException {
-        StompClient client = new StompClient(settings.port(), ContractFixture.TIMEOUT,
+        StompClient client = new StompClient(settings.port(), TestDeadline.DURATION,
                 "login", settings.user(), "passcode", settings.password(), "client-id", settings.clientId());
         ContractConnection connection = new ContractConnection() {
             @Override

@@ -3,6 +3,7 @@ package io.sluicemq.interop.contract;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.sluicemq.testkit.TestDeadline;
 import jakarta.jms.MapMessage;
 import jakarta.jms.Message;
 import jakarta.jms.StreamMessage;
@@ -44,6 +45,6 @@ class UnusualBodyTest {
         sender.producer(queue).send(sent);
         ContractConnection connection = fixture.connect(peer, false);
         JmsContractSession receiver = (JmsContractSession) connection.session();
-        return receiver.jms.createConsumer(receiver.resolve(queue)).receive(ContractFixture.TIMEOUT.toMillis());
+        return receiver.jms.createConsumer(receiver.resolve(queue)).receive(TestDeadline.MILLIS);
     }
 }

@@ -3,6 +3,7 @@ package io.sluicemq.interop.contract;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.sluicemq.api.session.XaId;
+import io.sluicemq.testkit.TestDeadline;
 import jakarta.jms.JMSException;
 import jakarta.jms.MessageConsumer;
 import jakarta.jms.TextMessage;
@@ -81,7 +82,7 @@ public final class XaWorker implements AutoCloseable {
         if (!consumers.containsKey(queue)) {
             consumers.put(queue, session.createConsumer(session.createQueue(queue)));
         }
-        TextMessage message = (TextMessage) consumers.get(queue).receive(ContractFixture.TIMEOUT.toMillis());
+        TextMessage message = (TextMessage) consumers.get(queue).receive(TestDeadline.MILLIS);
         assertThat(message).as("message '%s'", expected).isNotNull();
         assertThat(message.getText()).isEqualTo(expected);
         return message;

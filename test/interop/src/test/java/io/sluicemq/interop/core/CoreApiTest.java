@@ -10,6 +10,7 @@ import io.sluicemq.broker.settings.SlowConsumerPolicy;
 import io.sluicemq.harness.CoreClient;
 import io.sluicemq.server.AddressOptions;
 import io.sluicemq.server.SlowConsumerOptions;
+import io.sluicemq.testkit.TestDeadline;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
@@ -90,7 +91,7 @@ class CoreApiTest extends CoreTestBase {
         ClientSession session = locator.setConfirmationWindowSize(65_536)
                 .setBlockOnDurableSend(false)
                 .setBlockOnNonDurableSend(true)
-                .setCallTimeout(TIMEOUT_MILLIS)
+                .setCallTimeout(TestDeadline.MILLIS)
                 .createSessionFactory()
                 .createSession(USER, USER, false, true, true, false, 0);
         session.createQueue(QueueConfiguration.of("a"));

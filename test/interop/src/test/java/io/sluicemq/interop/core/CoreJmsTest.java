@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
 
 import io.sluicemq.harness.CoreClient;
+import io.sluicemq.testkit.TestDeadline;
 import jakarta.jms.BytesMessage;
 import jakarta.jms.CompletionListener;
 import jakarta.jms.Connection;
@@ -83,7 +84,7 @@ class CoreJmsTest extends CoreTestBase {
                 BytesMessage sent = session.createBytesMessage();
                 sent.writeBytes(body);
                 session.createProducer(session.createQueue("large")).send(sent);
-                BytesMessage received = (BytesMessage) consumer.receive(TIMEOUT_MILLIS);
+                BytesMessage received = (BytesMessage) consumer.receive(TestDeadline.MILLIS);
                 byte[] copy = new byte[(int) received.getBodyLength()];
                 received.readBytes(copy);
                 assertThat(Arrays.mismatch(copy, body)).as("%s", options).isNegative();
@@ -113,7 +114,7 @@ class CoreJmsTest extends CoreTestBase {
 
             int largeOnes = 0;
             for (int i = 0; i < 12; i++) {
-                Message next = consumer.receive(TIMEOUT_MILLIS);
+                Message next = consumer.receive(TestDeadline.MILLIS);
                 if (next instanceof BytesMessage bytes) {
                     byte[] received = new byte[body.length];
                     bytes.readBytes(received);
@@ -185,7 +186,7 @@ class CoreJmsTest extends CoreTestBase {
                 confirmed.completeExceptionally(error);
             }
         });
-        confirmed.get(TIMEOUT_MILLIS, TimeUnit.MILLISECONDS);
+        confirmed.get(TestDeadline.MILLIS, TimeUnit.MILLISECONDS);
         MessageConsumer consumer = session.createConsumer(session.createQueue("q"));
         assertThat(receive(consumer)).isEqualTo("soon");
         assertThat(consumer.receiveNoWait()).isNull();
@@ -287,7 +288,8 @@ class CoreJmsTest extends CoreTestBase {
         await().until(() -> server.counters().queues() == 1);
 
         Session session = session(client, Map.of());
-        Destination replyTo = session.createConsumer(session.createQueue("q")).receive(TIMEOUT_MILLIS).getJMSReplyTo();
+        Destination replyTo =
+                session.createConsumer(session.createQueue("q")).receive(TestDeadline.MILLIS).getJMSReplyTo();
         assertThatThrownBy(() -> send(session, replyTo, "late")).isInstanceOf(InvalidDestinationException.class);
         assertReaches(() -> server.counters().queues(), 1);
     }

@@ -6,6 +6,7 @@ import static org.awaitility.Awaitility.await;
 import io.sluicemq.harness.CoreClient;
 import io.sluicemq.harness.EmbeddedBroker;
 import io.sluicemq.server.InternalBroker;
+import io.sluicemq.testkit.TestDeadline;
 import jakarta.jms.Connection;
 import jakarta.jms.JMSException;
 import jakarta.jms.Message;
@@ -24,7 +25,6 @@ import org.junit.jupiter.api.io.TempDir;
 /** A broker for each test, and JMS connections to it. */
 abstract class CoreTestBase {
     static final String USER = "guest";
-    static final long TIMEOUT_MILLIS = 15_000;
 
     final List<AutoCloseable> resources = new ArrayList<>();
 
@@ -79,7 +79,7 @@ abstract class CoreTestBase {
     }
 
     static String receive(MessageConsumer consumer) throws JMSException {
-        Message message = consumer.receive(TIMEOUT_MILLIS);
+        Message message = consumer.receive(TestDeadline.MILLIS);
         assertThat(message).isNotNull();
         return ((TextMessage) message).getText();
     }

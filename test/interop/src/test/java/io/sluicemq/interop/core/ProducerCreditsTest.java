@@ -6,6 +6,8 @@ import static org.awaitility.Awaitility.await;
 
 import io.sluicemq.api.admin.AddressView;
 import io.sluicemq.harness.CoreClient;
+import io.sluicemq.testkit.ShortWait;
+import io.sluicemq.testkit.TestDeadline;
 import jakarta.jms.BytesMessage;
 import jakarta.jms.CompletionListener;
 import jakarta.jms.Connection;
@@ -30,7 +32,6 @@ import java.util.concurrent.TimeoutException;
 import java.util.concurrent.atomic.AtomicInteger;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
-import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.EnumSource;
@@ -156,7 +157,7 @@ class ProducerCreditsTest extends CoreTestBase {
         assertThat(sent.get() - address(NAME).usedMessages()).isLessThanOrEqualTo(producers == 1 ? 0 : producers);
         MessageConsumer consumer = consumers("queue").getFirst();
         for (int i = 0; i < 200; i++) {
-            assertThat(consumer.receive(TIMEOUT_MILLIS)).isNotNull();
+            assertThat(consumer.receive(TestDeadline.MILLIS)).isNotNull();
         }
         assertWithinLimit();
     }
@@ -203,7 +204,6 @@ class ProducerCreditsTest extends CoreTestBase {
 
     @Test
     @Tag("extended")
-    @Timeout(240)
     void shouldCompleteSendsThatWereBlockedForTwoMinutes() throws Exception {
         start("address-settings: [{match: exampleQueue, max-size-bytes: 100000, address-full-policy: BLOCK}]");
         List<MessageConsumer> queue = consumers("queue");
@@ -212,7 +212,8 @@ class ProducerCreditsTest extends CoreTestBase {
         Future<?> committing = send(producers(DEFAULT_WINDOW), "topic", 100, true);
         awaitBlocked();
         // The first 20 seconds end with the deferral; one send then waits for credit.
-        assertThatThrownBy(() -> sending.get(145, TimeUnit.SECONDS)).isInstanceOf(TimeoutException.class);
+        assertThatThrownBy(() -> sending.get(ShortWait.millis(145_000), TimeUnit.MILLISECONDS))
+                .isInstanceOf(TimeoutException.class);
         assertThat(committing).isNotDone();
         receiveInOrder(queue, 100);
         receiveInOrder(topic, 100);

@@ -13,6 +13,7 @@ import io.sluicemq.interop.lab.BackgroundPublisher.Mode;
 import io.sluicemq.interop.lab.DeliveryRecorder;
 import io.sluicemq.interop.lab.InteropFixture;
 import io.sluicemq.interop.lab.Spec;
+import io.sluicemq.testkit.TestDeadline;
 import java.io.BufferedReader;
 import java.io.PrintWriter;
 import java.io.StringWriter;
@@ -38,7 +39,6 @@ import picocli.CommandLine;
 class BlockedProducerDiagnosticsTest {
 
     private static final Pattern READY = Pattern.compile("SluiceMQ ready in .* amqp://127\\.0\\.0\\.1:(\\d+) .*");
-    private static final int TIMEOUT_SECONDS = 30;
 
     @TempDir
     Path dir;
@@ -68,7 +68,7 @@ class BlockedProducerDiagnosticsTest {
             }
         } finally {
             process.toHandle().destroy();
-            assertThat(process.waitFor(TIMEOUT_SECONDS, TimeUnit.SECONDS)).as("it stops").isTrue();
+            assertThat(process.waitFor(TestDeadline.SECONDS, TimeUnit.SECONDS)).as("it stops").isTrue();
         }
     }
 

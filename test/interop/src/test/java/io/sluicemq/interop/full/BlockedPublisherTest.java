@@ -22,6 +22,7 @@ import io.sluicemq.interop.lab.InteropExtension;
 import io.sluicemq.interop.lab.InteropFixture;
 import io.sluicemq.interop.lab.Spec;
 import io.sluicemq.server.AddressOptions;
+import io.sluicemq.testkit.TestDeadline;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
@@ -97,7 +98,7 @@ class BlockedPublisherTest {
         assertThat(sender.failure()).isInstanceOf(AlreadyClosedException.class);
         assertThat(closing).as("the response waits for parked publishes").isNotDone();
         List<Integer> numbers = drain(lab, sender.sent());
-        closing.get(10, TimeUnit.SECONDS);
+        closing.get(TestDeadline.SECONDS, TimeUnit.SECONDS);
         BackgroundPublisher.shouldBeNumbers(numbers, 0, sender.sent());
         Channel again = connection.createChannel(7);
         assertThat(again).as("the channel number is reusable").isNotNull();
@@ -116,7 +117,7 @@ class BlockedPublisherTest {
         InteropFixture.until("it is being closed", () -> !connection.isOpen());
         assertThat(closing).as("the response waits for parked publishes").isNotDone();
         List<Integer> numbers = drain(lab, sender.sent());
-        closing.get(10, TimeUnit.SECONDS);
+        closing.get(TestDeadline.SECONDS, TimeUnit.SECONDS);
         assertThat(sender.failure()).isInstanceOf(AlreadyClosedException.class);
         BackgroundPublisher.shouldBeNumbers(numbers, 0, sender.sent());
     }
@@ -212,7 +213,7 @@ class BlockedPublisherTest {
 
         List<Integer> numbers = drain(lab, 15);
 
-        commit.get(10, TimeUnit.SECONDS);
+        commit.get(TestDeadline.SECONDS, TimeUnit.SECONDS);
         BackgroundPublisher.shouldBeNumbers(numbers, 1, 16);
     }
 

@@ -18,10 +18,8 @@ import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
-import org.junit.jupiter.api.Timeout;
 
 /** Threads share the channels of one connection, as with Spring's {@code RabbitTemplate}, and some of them are blocked. */
-@Timeout(120)
 @Tag("full")
 class ChannelPoolTest {
     private static final int MESSAGES = 500;

@@ -129,7 +129,7 @@ class HeadOfLineBlockingTest {
                 () -> lab.counters().parkedMessages() > 0 && sender.isBlocked());
 
         // Longer than the heartbeat timeout of either side.
-        await().during(Duration.ofMillis(3_200)).atMost(Duration.ofSeconds(30))
+        await().during(Duration.ofMillis(3_200))
                 .until(() -> connection.isOpen() && sender.isBlocked());
 
         drain(connection.createChannel(), full, 0, MESSAGES);

@@ -14,6 +14,7 @@ import io.sluicemq.server.AddressOptions;
 import io.sluicemq.server.InternalBroker;
 import io.sluicemq.server.InternalBrokerBuilder;
 import io.sluicemq.testkit.PagingFault;
+import io.sluicemq.testkit.TestDeadline;
 import jakarta.jms.JMSException;
 import jakarta.jms.MessageConsumer;
 import jakarta.jms.MessageProducer;
@@ -112,7 +113,7 @@ class ResourceHolderInteropTest {
             }
             MessageConsumer consumer = session.createConsumer(queue);
             for (int i = 0; i < 6; i++) {
-                assertThat(consumer.receive(30_000).getBody(String.class)).isEqualTo("m" + i);
+                assertThat(consumer.receive(TestDeadline.MILLIS).getBody(String.class)).isEqualTo("m" + i);
                 (i % 2 == 0 ? producer : session.createProducer(queue)).send(session.createTextMessage("m" + (i + 3)));
                 session.commit();
             }
@@ -134,7 +135,7 @@ class ResourceHolderInteropTest {
                 Channel channel = bystander.createChannel();
                 channel.confirmSelect();
                 channel.basicPublish("", channel.queueDeclare().getQueue(), null, new byte[10]);
-                channel.waitForConfirmsOrDie(30_000);
+                channel.waitForConfirmsOrDie(TestDeadline.MILLIS);
                 assertThat(broker.counters().messageBytes()).isLessThan(BUDGET);
                 assertJmsRoundTrips(broker);
             } finally {
@@ -154,7 +155,7 @@ class ResourceHolderInteropTest {
             CompletableFuture<Long> confirmed = new CompletableFuture<>();
             channel.addConfirmListener((tag, multiple) -> confirmed.complete(tag), (tag, multiple) -> {});
             channel.basicPublish("", "full", null, new byte[100_000]);
-            CompletableFuture.anyOf(confirmed, blocked).get(30, TimeUnit.SECONDS);
+            CompletableFuture.anyOf(confirmed, blocked).get(TestDeadline.SECONDS, TimeUnit.SECONDS);
         }
     }
 
@@ -168,7 +169,7 @@ class ResourceHolderInteropTest {
             MessageConsumer consumer = session.createConsumer(own);
             for (int size : new int[] {10, 2 << 20, 10, 200_000, 10}) {
                 producer.send(session.createTextMessage("x".repeat(size)));
-                assertThat(consumer.receive(30_000).getBody(String.class)).hasSize(size);
+                assertThat(consumer.receive(TestDeadline.MILLIS).getBody(String.class)).hasSize(size);
             }
         }
     }

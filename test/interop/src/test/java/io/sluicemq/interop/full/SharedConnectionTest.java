@@ -31,12 +31,10 @@ import org.apache.activemq.ActiveMQConnectionFactory;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
-import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** With {@code uncooperative-producers: reject}, a producer that cannot be stopped does not stall the other traffic of its connection. */
-@Timeout(60)
 @Tag("full")
 class SharedConnectionTest {
     private static final int LIMIT = 5;

@@ -14,6 +14,7 @@ import io.sluicemq.interop.qpid.QpidClient;
 import io.sluicemq.server.InternalBroker;
 import io.sluicemq.testkit.LogCapture;
 import io.sluicemq.testkit.TestCertificates;
+import io.sluicemq.testkit.TestDeadline;
 import jakarta.jms.JMSContext;
 import jakarta.jms.JMSSecurityRuntimeException;
 import java.io.IOException;
@@ -44,8 +45,6 @@ import org.junit.jupiter.api.io.TempDir;
 @DisabledIfSystemProperty(named = "interop.uri", matches = ".+", disabledReason = "needs a dedicated TLS broker")
 @Tag("full")
 class TlsInteropTest {
-
-    private static final int WAIT_SECONDS = 20;
 
     @TempDir
     static Path dir;
@@ -120,9 +119,9 @@ class TlsInteropTest {
             Channel channel = connection.createChannel();
             carry(channel, 1000, 1000);
             channel.basicPublish("", "nowhere", new BasicProperties.Builder().userId("ann").build(), new byte[1]);
-            channel.waitForConfirms(10_000);
+            channel.waitForConfirms(TestDeadline.MILLIS);
             channel.basicPublish("", "nowhere", new BasicProperties.Builder().userId("bob").build(), new byte[1]);
-            assertThatThrownBy(() -> channel.waitForConfirms(10_000))
+            assertThatThrownBy(() -> channel.waitForConfirms(TestDeadline.MILLIS))
                     .isInstanceOf(ShutdownSignalException.class)
                     .hasMessageContaining("'ann'");
         }
@@ -160,10 +159,10 @@ class TlsInteropTest {
             body[0] = (byte) i;
             channel.basicPublish("", queue, null, body.clone());
         }
-        channel.waitForConfirmsOrDie(TimeUnit.SECONDS.toMillis(WAIT_SECONDS));
+        channel.waitForConfirmsOrDie(TestDeadline.MILLIS);
         for (int i = 0; i < count; i++) {
             body[0] = (byte) i;
-            byte[] next = arrived.poll(WAIT_SECONDS, TimeUnit.SECONDS);
+            byte[] next = arrived.poll(TestDeadline.SECONDS, TimeUnit.SECONDS);
             assertThat(next).isNotNull();
             if (!Arrays.equals(next, body)) {
                 throw new AssertionError("message " + i + " is corrupt");
@@ -212,7 +211,7 @@ class TlsInteropTest {
             byte[] body = new byte[3 << 20];
             body[body.length - 1] = 1;
             context.createProducer().send(queue, body);
-            assertThat(context.createConsumer(queue).receiveBody(byte[].class, 20_000)).isEqualTo(body);
+            assertThat(context.createConsumer(queue).receiveBody(byte[].class, TestDeadline.MILLIS)).isEqualTo(body);
         }
     }
 
@@ -236,12 +235,14 @@ class TlsInteropTest {
         options.sslOptions().sslEnabled(true).sslContextOverride(certificates.client(certificate));
         try (Client client = Client.create();
                 org.apache.qpid.protonj2.client.Connection connection = client.connect(
-                        "127.0.0.1", broker.port("amqps"), options.openTimeout(WAIT_SECONDS, TimeUnit.SECONDS))) {
+                        "127.0.0.1", broker.port("amqps"),
+                        options.openTimeout(TestDeadline.SECONDS, TimeUnit.SECONDS))) {
             Receiver receiver = connection.openDynamicReceiver();
             connection.openSender(receiver.address())
                     .send(Message.create("m").userId(user.getBytes(StandardCharsets.UTF_8)))
-                    .awaitAccepted(WAIT_SECONDS, TimeUnit.SECONDS);
-            assertThat(receiver.receive(WAIT_SECONDS, TimeUnit.SECONDS).<String>message().body()).isEqualTo("m");
+                    .awaitAccepted(TestDeadline.SECONDS, TimeUnit.SECONDS);
+            assertThat(receiver.receive(TestDeadline.SECONDS, TimeUnit.SECONDS).<String>message().body())
+                    .isEqualTo("m");
         }
     }
 

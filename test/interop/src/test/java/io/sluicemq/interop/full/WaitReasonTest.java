@@ -16,6 +16,7 @@ import io.sluicemq.interop.lab.WhyCommand;
 import io.sluicemq.metadata.config.StorageConfigKeys;
 import io.sluicemq.server.InternalBroker;
 import io.sluicemq.testkit.StallFault;
+import io.sluicemq.testkit.TestDeadline;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.Socket;
@@ -30,7 +31,6 @@ import org.apache.activemq.ActiveMQConnectionFactory;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
-import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.function.Executable;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -38,10 +38,8 @@ import org.junit.jupiter.params.provider.EnumSource;
 
 /** Provokes each {@link WaitReason} with clients of a running broker, and finds it in {@code sluicemq why}. */
 @Tag("full")
-@Timeout(120)
 class WaitReasonTest {
 
-    private static final Duration TIMEOUT = Duration.ofSeconds(30);
     private static final String QUEUE = "q";
     private static final String FULL =
             "address-settings: [{match: q, max-size-messages: 1, address-full-policy: block}]";
@@ -87,7 +85,7 @@ class WaitReasonTest {
         expected.provoke.execute();
 
         // The holder can change during a wait: for example, YIELDING names the holder with the highest usage.
-        await().atMost(TIMEOUT).pollInterval(Duration.ofMillis(10))
+        await().pollInterval(Duration.ofMillis(10))
                 .failFast(() -> assertThat(loadFailure).isNull())
                 .untilAsserted(() -> assertThat(WhyCommand.waits(broker))
                         .hasEntrySatisfying(reason.label(), holder -> assertThat(holder).contains(expected.holder)));
@@ -99,7 +97,7 @@ class WaitReasonTest {
         start("storage: {disk-free-limit: 1000000GiB}");
         Socket client = stomp();
         repeat(() -> write(client, "SEND\ndestination:/queue/q\npersistent:true\n\n" + "x".repeat(50_000) + "\0"));
-        await().atMost(TIMEOUT).until(() -> broker.counters().parkedMessages() > 6);
+        await().until(() -> broker.counters().parkedMessages() > 6);
 
         assertThat(waitsAfterYielding()).containsOnlyKeys(WaitReason.ALARM.label());
     }
@@ -110,11 +108,11 @@ class WaitReasonTest {
         Socket client = stomp();
         write(client, "SUBSCRIBE\nid:s\ndestination:/queue/q\n\n\0");
         publish(30 << 20);
-        await().atMost(TIMEOUT).until(() -> client.getInputStream().available() > 1000);
+        await().until(() -> client.getInputStream().available() > 1000);
 
         write(client, "SEND\ndestination:/queue/other\nreceipt:r\n\n\0");
 
-        await().atMost(TIMEOUT).untilAsserted(() -> assertThat(WhyCommand.waits(broker)).containsEntry(
+        await().untilAsserted(() -> assertThat(WhyCommand.waits(broker)).containsEntry(
                 WaitReason.OUTPUT.label(),
                 "a delivery of 31457280 bytes to the client, which does not read its socket fast enough"));
     }
@@ -136,7 +134,7 @@ class WaitReasonTest {
     private void createSessionOnHungDisk() throws Exception {
         start("");
         fault().stallDisk();
-        closing(new RawMqttClient(broker.amqpPort(), 5, TIMEOUT))
+        closing(new RawMqttClient(broker.amqpPort(), 5, TestDeadline.DURATION))
                 .writeConnect("device", false, RawMqttClient.KEEP_SESSION, null, "guest", "guest");
     }
 
@@ -177,7 +175,7 @@ class WaitReasonTest {
         for (int i = 0; i < 10; i++) {
             write(client, "SEND\ndestination:/queue/q\n\n" + "x".repeat(70_000) + "\0");
         }
-        await().atMost(TIMEOUT).until(() -> broker.counters().parkedMessages() == 9);
+        await().until(() -> broker.counters().parkedMessages() == 9);
         fault().stallDisk();
         channel.basicConsume(QUEUE, true, (_, _) -> {}, _ -> {});
     }
@@ -268,7 +266,7 @@ class WaitReasonTest {
 
     /** Any request can use up its time slice on a slow machine, and its connection then yields briefly. */
     private Map<String, String> waitsAfterYielding() {
-        return await().atMost(TIMEOUT).pollDelay(Duration.ZERO)
+        return await().pollDelay(Duration.ZERO)
                 .until(() -> WhyCommand.waits(broker), found -> !found.containsKey(WaitReason.YIELDING.label()));
     }
 

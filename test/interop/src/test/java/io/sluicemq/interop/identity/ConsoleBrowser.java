@@ -4,6 +4,7 @@ import static io.sluicemq.interop.identity.IdentityBroker.eventually;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
+import io.sluicemq.testkit.TestDeadline;
 import java.io.File;
 import java.util.Optional;
 import java.util.stream.Stream;
@@ -25,7 +26,7 @@ public final class ConsoleBrowser implements AutoCloseable {
                 "--disable-component-update", "--window-size=1280,1000");
         driver = new ChromeDriver(new ChromeDriverService.Builder()
                 .usingDriverExecutable(require("chromedriver", "chromium-driver")).build(), options);
-        driver.manage().timeouts().implicitlyWait(IdentityBroker.TIMEOUT);
+        driver.manage().timeouts().implicitlyWait(TestDeadline.DURATION);
     }
 
     private static File require(String name, String debianPackage) {

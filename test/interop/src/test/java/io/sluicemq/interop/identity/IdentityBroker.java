@@ -7,6 +7,7 @@ import com.rabbitmq.client.Connection;
 import com.rabbitmq.client.ConnectionFactory;
 import io.sluicemq.server.InternalBroker;
 import io.sluicemq.testkit.MetricsAssertions;
+import io.sluicemq.testkit.TestDeadline;
 import java.io.IOException;
 import java.net.URI;
 import java.net.http.HttpClient;
@@ -36,8 +37,6 @@ public final class IdentityBroker implements AutoCloseable {
               - {name: single, max-connections: 1, permissions: [{virtual-host: /, configure: ['{user}.#']}]}
               - {name: admins, role: administrator, permissions: [{virtual-host: /, read: ['#']}]}
             """;
-
-    static final Duration TIMEOUT = Duration.ofSeconds(60);
 
     final InternalBroker server;
 
@@ -75,7 +74,7 @@ public final class IdentityBroker implements AutoCloseable {
         factory.setUsername(user);
         factory.setPassword(password);
         factory.setVirtualHost(virtualHost);
-        factory.setHandshakeTimeout(2 * (int) TIMEOUT.toMillis());
+        factory.setHandshakeTimeout(2 * TestDeadline.MILLIS);
         factory.setAutomaticRecoveryEnabled(false);
         Connection connection = factory.newConnection();
         connections.add(connection);
@@ -86,7 +85,7 @@ public final class IdentityBroker implements AutoCloseable {
     static String awaitClose(Connection connection) throws Exception {
         CompletableFuture<String> reason = new CompletableFuture<>();
         connection.addShutdownListener(signal -> reason.complete(signal.getMessage()));
-        return reason.get(TIMEOUT.toSeconds(), TimeUnit.SECONDS);
+        return reason.get(TestDeadline.SECONDS, TimeUnit.SECONDS);
     }
 
     static String basic(String user, String password) {
@@ -122,12 +121,12 @@ public final class IdentityBroker implements AutoCloseable {
 
     static void eventually(ThrowingRunnable assertion) {
         await().pollInSameThread().dontCatchUncaughtExceptions().pollDelay(Duration.ZERO)
-                .pollInterval(Duration.ofMillis(20)).atMost(TIMEOUT).untilAsserted(assertion);
+                .pollInterval(Duration.ofMillis(20)).atMost(TestDeadline.DURATION).untilAsserted(assertion);
     }
 
     @Override
     public void close() {
-        connections.forEach(connection -> connection.abort((int) TIMEOUT.toMillis()));
+        connections.forEach(connection -> connection.abort(TestDeadline.MILLIS));
         http.shutdownNow();
         server.close();
     }

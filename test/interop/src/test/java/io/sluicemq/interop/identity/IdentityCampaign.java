@@ -21,13 +21,13 @@ import com.unboundid.ldap.sdk.LDAPConnection;
 import io.sluicemq.interop.contract.LoginCheck;
 import io.sluicemq.testkit.FreePorts;
 import io.sluicemq.testkit.LogCapture;
+import io.sluicemq.testkit.TestDeadline;
 import java.net.URI;
 import java.net.http.HttpClient;
 import java.net.http.HttpRequest;
 import java.net.http.HttpResponse;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.Callable;
 import java.util.concurrent.atomic.AtomicInteger;
@@ -246,7 +246,7 @@ public final class IdentityCampaign implements Callable<Integer> {
     private void interruptDirectory(IdentityServers servers) throws Exception {
         Connection open = broker.connect("lea", PASSWORD);
         servers.slapd.destroy();
-        assertThat(servers.slapd.waitFor(Duration.ofMinutes(1))).isTrue();
+        assertThat(servers.slapd.waitFor(TestDeadline.DURATION)).isTrue();
 
         assertThatThrownBy(() -> broker.connect("max", PASSWORD)).hasStackTraceContaining("provider is unavailable");
         assertThat(broker.get("/health/identity", null)).startsWith("503");

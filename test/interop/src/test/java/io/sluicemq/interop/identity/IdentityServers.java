@@ -4,6 +4,7 @@ import com.unboundid.ldap.sdk.LDAPConnection;
 import com.unboundid.ldap.sdk.LDAPException;
 import io.sluicemq.testkit.FreePorts;
 import io.sluicemq.testkit.TestCertificates;
+import io.sluicemq.testkit.TestDeadline;
 import java.io.IOException;
 import java.io.InputStream;
 import java.net.InetAddress;
@@ -60,7 +61,7 @@ final class IdentityServers implements AutoCloseable {
         builder.environment().put("JAVA_OPTS_APPEND", "-XX:TieredStopAtLevel=1");
         Process process = builder.start();
         processes.add(process);
-        Awaitility.await(name).atMost(Duration.ofMinutes(10)).pollInterval(Duration.ofMillis(500))
+        Awaitility.await(name).atMost(TestDeadline.WORKLOAD).pollInterval(Duration.ofMillis(500))
                 .failFast(name + " has exited; see " + log, () -> !process.isAlive())
                 .ignoreExceptions().until(() -> probe.call() != null);
         return process;

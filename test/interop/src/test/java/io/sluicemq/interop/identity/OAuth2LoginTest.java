@@ -27,6 +27,7 @@ import com.rabbitmq.client.impl.AMQImpl;
 import com.rabbitmq.client.impl.LongStringHelper;
 import io.sluicemq.harness.RawMqttClient;
 import io.sluicemq.testkit.LogCapture;
+import io.sluicemq.testkit.TestDeadline;
 import jakarta.jms.JMSException;
 import jakarta.jms.Session;
 import java.io.IOException;
@@ -169,7 +170,7 @@ class OAuth2LoginTest {
     }
 
     private RawMqttClient connectMqtt(String id, String token, RawMqttClient.Will will) throws IOException {
-        RawMqttClient client = new RawMqttClient(broker.port(), 5, IdentityBroker.TIMEOUT);
+        RawMqttClient client = new RawMqttClient(broker.port(), 5, TestDeadline.DURATION);
         client.connect(id, true, RawMqttClient.KEEP_SESSION, will, id, token);
         return client;
     }
@@ -215,7 +216,7 @@ class OAuth2LoginTest {
 
         updateSecret(connection, issuer.token("olga", "writers"));
 
-        cancelled.get(60, TimeUnit.SECONDS);
+        cancelled.get(TestDeadline.SECONDS, TimeUnit.SECONDS);
         assertThatThrownBy(() -> channel.basicGet("q", true)).hasStackTraceContaining("ACCESS_REFUSED");
         other.createChannel().basicGet("q", true);
         assertThatThrownBy(() -> updateSecret(other, issuer.token("eve", "apps"))).isInstanceOf(Exception.class);

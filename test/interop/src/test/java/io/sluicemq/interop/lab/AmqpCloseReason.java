@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import com.rabbitmq.client.AMQP;
 import com.rabbitmq.client.ShutdownNotifier;
 import com.rabbitmq.client.ShutdownSignalException;
+import io.sluicemq.testkit.TestDeadline;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 
@@ -42,7 +43,7 @@ public record AmqpCloseReason(boolean connection, int code, String text, String 
         closing.addShutdownListener(closed::complete);
         try {
             attempt.run();
-            return of(closed.get(30, TimeUnit.SECONDS));
+            return of(closed.get(TestDeadline.SECONDS, TimeUnit.SECONDS));
         } catch (Exception e) {
             throw new AssertionError("no close was received", e);
         }

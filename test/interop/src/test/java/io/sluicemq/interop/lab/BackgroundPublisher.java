@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import com.rabbitmq.client.AMQP.BasicProperties;
 import com.rabbitmq.client.Channel;
+import io.sluicemq.testkit.TestDeadline;
 import java.nio.charset.StandardCharsets;
 import java.util.Arrays;
 import java.util.concurrent.CompletableFuture;
@@ -22,7 +23,6 @@ public final class BackgroundPublisher {
     }
 
     private static final int MESSAGES_PER_COMMIT = 25;
-    private static final int TIMEOUT_SECONDS = 30;
 
     private final CompletableFuture<Void> done = new CompletableFuture<>();
     private final Thread thread;
@@ -99,13 +99,13 @@ public final class BackgroundPublisher {
 
     /** Waits for successful completion. */
     public void shouldFinish() throws Exception {
-        done.get(TIMEOUT_SECONDS, TimeUnit.SECONDS);
+        done.get(TestDeadline.SECONDS, TimeUnit.SECONDS);
     }
 
     /** Waits for a failure and returns it. */
     public Throwable failure() throws Exception {
         try {
-            done.get(TIMEOUT_SECONDS, TimeUnit.SECONDS);
+            done.get(TestDeadline.SECONDS, TimeUnit.SECONDS);
         } catch (ExecutionException e) {
             return e.getCause();
         }

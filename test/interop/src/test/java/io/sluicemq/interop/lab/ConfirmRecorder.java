@@ -3,6 +3,7 @@ package io.sluicemq.interop.lab;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.rabbitmq.client.Channel;
+import io.sluicemq.testkit.TestDeadline;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;
@@ -71,7 +72,7 @@ public final class ConfirmRecorder {
     private List<Long> take(BlockingQueue<Long> from, int count) throws InterruptedException {
         List<Long> tags = new ArrayList<>();
         while (tags.size() < count) {
-            Long tag = from.poll(30, TimeUnit.SECONDS);
+            Long tag = from.poll(TestDeadline.SECONDS, TimeUnit.SECONDS);
             assertThat(tag).as("confirm within 30 s after %s, acked %s, nacked %s", tags, acked, nacked).isNotNull();
             tags.add(tag);
         }

@@ -7,6 +7,7 @@ import com.rabbitmq.client.Channel;
 import com.rabbitmq.client.DefaultConsumer;
 import com.rabbitmq.client.Delivery;
 import com.rabbitmq.client.Envelope;
+import io.sluicemq.testkit.TestDeadline;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
@@ -50,7 +51,7 @@ public final class DeliveryRecorder extends DefaultConsumer {
 
     /** Waits for the next delivery. */
     public Delivery next() throws InterruptedException {
-        Delivery delivery = arrived.poll(30, TimeUnit.SECONDS);
+        Delivery delivery = arrived.poll(TestDeadline.SECONDS, TimeUnit.SECONDS);
         assertThat(delivery).as("a delivery within 30 s").isNotNull();
         return delivery;
     }
@@ -92,7 +93,8 @@ public final class DeliveryRecorder extends DefaultConsumer {
 
     /** Waits for the broker to cancel the consumer. */
     public void shouldBeCancelled() throws InterruptedException {
-        assertThat(cancelled.await(30, TimeUnit.SECONDS)).as("cancelled by the broker within 30 s").isTrue();
+        assertThat(cancelled.await(TestDeadline.SECONDS, TimeUnit.SECONDS)).as("cancelled by the broker within 30 s")
+                .isTrue();
     }
 
     public static String text(Delivery delivery) {

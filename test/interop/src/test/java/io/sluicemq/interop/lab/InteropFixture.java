@@ -23,6 +23,8 @@ import io.sluicemq.harness.EmbeddedBroker;
 import io.sluicemq.harness.RawAmqp091Client;
 import io.sluicemq.harness.RealClients;
 import io.sluicemq.server.AddressOptions;
+import io.sluicemq.testkit.ShortWait;
+import io.sluicemq.testkit.TestDeadline;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.net.Socket;
@@ -46,7 +48,6 @@ import java.util.function.Consumer;
  */
 public final class InteropFixture {
 
-    private static final int READ_TIMEOUT_MILLIS = 5_000;
     private static final AtomicInteger NAMES = new AtomicInteger();
     private static final String RUN = Long.toString(System.nanoTime() & 0xfffffff, 36);
 
@@ -88,10 +89,9 @@ public final class InteropFixture {
 
     private static ConnectionFactory factory(BrokerUnderTest broker) {
         ConnectionFactory factory = RealClients.rabbitMq(broker);
-        factory.setConnectionTimeout(5_000);
-        factory.setHandshakeTimeout(5_000);
-        factory.setShutdownTimeout(5_000);
-        factory.setChannelRpcTimeout(8_000);
+        factory.setConnectionTimeout(TestDeadline.MILLIS);
+        factory.setShutdownTimeout(ShortWait.millis(5_000));
+        factory.setChannelRpcTimeout(TestDeadline.MILLIS);
         factory.setRequestedHeartbeat(0);
         return factory;
     }
@@ -147,17 +147,17 @@ public final class InteropFixture {
 
     /** A frame-level client that is not connected to the virtual host yet. */
     public RawAmqp091Client dial() throws IOException {
-        return closing(RawAmqp091Client.dial(broker).readTimeout(READ_TIMEOUT_MILLIS));
+        return closing(RawAmqp091Client.dial(broker).readTimeout(TestDeadline.MILLIS));
     }
 
     /** A frame-level client in the virtual host. */
     public RawAmqp091Client raw() throws IOException {
-        return closing(RawAmqp091Client.open(broker).readTimeout(READ_TIMEOUT_MILLIS));
+        return closing(RawAmqp091Client.open(broker).readTimeout(TestDeadline.MILLIS));
     }
 
     /** A frame-level client in the virtual host, with limits of its own. */
     public RawAmqp091Client raw(int channelMax, int frameMax) throws IOException {
-        return closing(RawAmqp091Client.open(broker, channelMax, frameMax).readTimeout(READ_TIMEOUT_MILLIS));
+        return closing(RawAmqp091Client.open(broker, channelMax, frameMax).readTimeout(TestDeadline.MILLIS));
     }
 
     /** Registers a resource to close after the test. */
@@ -280,7 +280,7 @@ public final class InteropFixture {
         for (String body : bodies) {
             publisher().basicPublish("", queue, null, bytes(body));
         }
-        publisher.waitForConfirmsOrDie(5_000);
+        publisher.waitForConfirmsOrDie(TestDeadline.MILLIS);
     }
 
     /** Publishes a message with properties to a queue and waits until the broker has confirmed it. */
@@ -296,7 +296,7 @@ public final class InteropFixture {
     /** Publishes a message with properties and waits until the broker has confirmed it. */
     public void publish(String exchange, String key, BasicProperties properties, String body) throws Exception {
         publisher().basicPublish(exchange, key, properties, bytes(body));
-        publisher.waitForConfirmsOrDie(5_000);
+        publisher.waitForConfirmsOrDie(TestDeadline.MILLIS);
     }
 
     /** Publishes messages numbered {@code from} to {@code to}, inclusive, and waits for the confirms. */
@@ -304,7 +304,7 @@ public final class InteropFixture {
         for (int i = from; i <= to; i++) {
             publisher().basicPublish("", queue, null, bytes(Integer.toString(i)));
         }
-        publisher().waitForConfirmsOrDie(5_000);
+        publisher().waitForConfirmsOrDie(TestDeadline.MILLIS);
     }
 
     private Channel publisher() throws IOException, TimeoutException {
@@ -393,13 +393,13 @@ public final class InteropFixture {
 
     /** Waits until the given number of publishes is parked. */
     public void awaitParked(long messages) {
-        await().pollInterval(Duration.ofMillis(5)).atMost(Duration.ofSeconds(10))
+        await().pollInterval(Duration.ofMillis(5)).atMost(TestDeadline.DURATION)
                 .untilAsserted(() -> assertThat(counters().parkedMessages()).isEqualTo(messages));
     }
 
     /** Waits for a condition, with a short timeout. */
     public static void until(String description, Callable<Boolean> condition) {
-        await(description).pollInterval(Duration.ofMillis(5)).atMost(Duration.ofSeconds(20)).until(condition);
+        await(description).pollInterval(Duration.ofMillis(5)).atMost(TestDeadline.DURATION).until(condition);
     }
 
     // ---- cleanup
@@ -434,7 +434,7 @@ public final class InteropFixture {
 
     /** Asserts that the broker has no leaked resources and no failed tasks. */
     private void assertNoLeaks(EmbeddedBroker embedded) {
-        await().pollDelay(Duration.ZERO).pollInterval(Duration.ofMillis(5)).atMost(Duration.ofSeconds(30))
+        await().pollDelay(Duration.ZERO).pollInterval(Duration.ofMillis(5)).atMost(TestDeadline.DURATION)
                 .untilAsserted(() -> {
                     BrokerResourceCounts left = BrokerResourceCounts.of(embedded.counters());
                     assertThat(left.isWithin(before)).as("resources after the test: %s, before: %s", left, before)

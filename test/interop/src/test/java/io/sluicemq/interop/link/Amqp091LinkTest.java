@@ -8,6 +8,7 @@ import com.rabbitmq.client.MessageProperties;
 import io.sluicemq.api.link.LinkState;
 import io.sluicemq.testkit.TcpProxy;
 import io.sluicemq.testkit.TestCertificates;
+import io.sluicemq.testkit.TestDeadline;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
@@ -42,7 +43,7 @@ class Amqp091LinkTest extends LinkedBrokers {
             byte[] body = "x".repeat(length).getBytes(UTF_8);
             old.channel.basicPublish("amq.direct", "key", properties, body);
             old.channel.waitForConfirmsOrDie();
-            Delivery delivery = received.poll(60, TimeUnit.SECONDS);
+            Delivery delivery = received.poll(TestDeadline.SECONDS, TimeUnit.SECONDS);
             assertThat(delivery).as("%s", node.status()).isNotNull();
             assertThat(delivery.getProperties()).isEqualTo(old.channel.basicGet("copy", true).getProps());
             assertThat(delivery.getEnvelope().getExchange()).isEqualTo("amq.direct");

@@ -7,6 +7,7 @@ import com.rabbitmq.client.Channel;
 import com.rabbitmq.client.GetResponse;
 import com.rabbitmq.client.MessageProperties;
 import io.sluicemq.api.link.LinkState;
+import io.sluicemq.testkit.TestDeadline;
 import jakarta.jms.MessageConsumer;
 import jakarta.jms.MessageProducer;
 import jakarta.jms.Session;
@@ -144,7 +145,7 @@ class BridgeTest extends LinkedBrokers {
         Session target = b.jms();
         for (String colour : List.of("red", "green")) {
             MessageConsumer consumer = target.createConsumer(target.createQueue("q"), "colour = '" + colour + "'");
-            assertThat(consumer.receive(30_000).getBody(String.class)).isEqualTo(colour);
+            assertThat(consumer.receive(TestDeadline.MILLIS).getBody(String.class)).isEqualTo(colour);
         }
         a.awaitReady("q", 1);
     }

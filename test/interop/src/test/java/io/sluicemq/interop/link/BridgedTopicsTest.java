@@ -6,6 +6,7 @@ import com.rabbitmq.client.Channel;
 import com.rabbitmq.client.MessageProperties;
 import com.rabbitmq.client.ReturnListener;
 import io.sluicemq.api.link.LinkState;
+import io.sluicemq.testkit.TestDeadline;
 import jakarta.jms.MessageConsumer;
 import jakarta.jms.Session;
 import java.util.List;
@@ -36,7 +37,7 @@ class BridgedTopicsTest extends LinkedBrokers {
         AtomicBoolean routed = new AtomicBoolean(true);
         ReturnListener listener = node.channel.addReturnListener(returned -> routed.set(false));
         node.channel.basicPublish(exchange, key, true, MessageProperties.PERSISTENT_BASIC, Node.body(number));
-        node.channel.waitForConfirmsOrDie(30_000);
+        node.channel.waitForConfirmsOrDie(TestDeadline.MILLIS);
         node.channel.removeReturnListener(listener);
         return routed.get();
     }
@@ -75,7 +76,7 @@ class BridgedTopicsTest extends LinkedBrokers {
         publish(a, TOPICS, "prices.eu", 1);
 
         awaitNumbers(wildcard, 1);
-        assertThat(consumer.receive(30_000).getBody(byte[].class)).isEqualTo(Node.body(1));
+        assertThat(consumer.receive(TestDeadline.MILLIS).getBody(byte[].class)).isEqualTo(Node.body(1));
         eventually(() -> assertThat(a.status().sent()).as("two probes and the message").isEqualTo(3));
     }
 

@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.sluicemq.server.InternalBroker;
 import io.sluicemq.testkit.TestCertificates;
+import io.sluicemq.testkit.TestDeadline;
 import jakarta.jms.Connection;
 import jakarta.jms.ConnectionFactory;
 import jakarta.jms.Message;
@@ -35,7 +36,6 @@ import org.junit.jupiter.params.provider.ValueSource;
 @Tag("full")
 class CoreAndOpenWireDeploymentTest extends LinkedBrokers {
 
-    private static final long TIMEOUT_MILLIS = 30_000;
     private static final String BLOCKED = "\"waiting\":[{";
     private static final String LARGE = "x".repeat(300_000);
 
@@ -97,7 +97,7 @@ class CoreAndOpenWireDeploymentTest extends LinkedBrokers {
                 "sluicemq_producers_blocked 1.0"));
         expect(consumer, "first");
         expect(consumer, LARGE);
-        blocked.get(TIMEOUT_MILLIS, TimeUnit.MILLISECONDS);
+        blocked.get(TestDeadline.MILLIS, TimeUnit.MILLISECONDS);
 
         assertThat(connections).contains("\"protocol\":\"" + protocol + "\"", "\"state\":\"flow\"",
                 "\"blocked_by\":\"capacity in 'orders' (max-size-messages 1)\"");
@@ -131,7 +131,7 @@ class CoreAndOpenWireDeploymentTest extends LinkedBrokers {
     }
 
     private static Message expect(MessageConsumer consumer, String body) throws Exception {
-        Message message = consumer.receive(TIMEOUT_MILLIS);
+        Message message = consumer.receive(TestDeadline.MILLIS);
         assertThat(message).isInstanceOf(TextMessage.class);
         assertThat(((TextMessage) message).getText()).isEqualTo(body);
         return message;

@@ -9,6 +9,7 @@ import io.sluicemq.harness.CoreClient;
 import io.sluicemq.harness.RawMqttClient;
 import io.sluicemq.harness.StompClient;
 import io.sluicemq.importer.ConfigImporter;
+import io.sluicemq.testkit.TestDeadline;
 import jakarta.jms.Connection;
 import jakarta.jms.DeliveryMode;
 import jakarta.jms.MessageConsumer;
@@ -20,7 +21,6 @@ import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.security.MessageDigest;
-import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Base64;
 import java.util.List;
@@ -93,7 +93,7 @@ class ImportedConfigurationTest extends LinkedBrokers {
         Session receiving = node.jms();
         MessageConsumer consumer = receiving.createConsumer(receiving.createQueue("exampleQueue"));
         for (int i = 0; i < 20; i++) {
-            assertThat(consumer.receive(30_000)).isNotNull();
+            assertThat(consumer.receive(TestDeadline.MILLIS)).isNotNull();
         }
         sent.get();
     }
@@ -177,7 +177,7 @@ class ImportedConfigurationTest extends LinkedBrokers {
         Session session = connection.createSession(false, Session.AUTO_ACKNOWLEDGE);
         MessageConsumer consumer = session.createConsumer(session.createTopic("stocks.us.ibm"));
         node.channel.basicPublish("amq.topic", "stocks.us.ibm", null, Node.body(0));
-        assertThat(consumer.receive(30_000)).isNotNull();
+        assertThat(consumer.receive(TestDeadline.MILLIS)).isNotNull();
 
         for (int i = 0; i < 60; i++) {
             node.channel.basicPublish("amq.topic", "stocks.us.ibm", null, Node.body(i));
@@ -266,7 +266,7 @@ class ImportedConfigurationTest extends LinkedBrokers {
 
         for (int i = 0; i < 10; i++) {
             for (MessageConsumer consumer : consumers) {
-                assertThat(consumer.receive(30_000)).isNotNull();
+                assertThat(consumer.receive(TestDeadline.MILLIS)).isNotNull();
             }
         }
 
@@ -313,9 +313,9 @@ class ImportedConfigurationTest extends LinkedBrokers {
         String server = "://127.0.0.1:" + node.port();
         closing(CoreClient.ARTEMIS.connect(node.port(), "any", "thing", Map.of())).start();
         closing(new ActiveMQConnectionFactory("tcp" + server).createConnection("any", "")).start();
-        closing(new StompClient(node.port(), Duration.ofSeconds(30), "login", "any", "passcode", "thing"))
+        closing(new StompClient(node.port(), TestDeadline.DURATION, "login", "any", "passcode", "thing"))
                 .subscribe("s", "/queue/q");
-        RawMqttClient mqtt = closing(new RawMqttClient(node.port(), 5, Duration.ofSeconds(30)));
+        RawMqttClient mqtt = closing(new RawMqttClient(node.port(), 5, TestDeadline.DURATION));
         mqtt.connect("", true, "", null, "any", "thing");
         mqtt.subscribe("t", 0, "");
         var connection = closing(Client.create()).connect("127.0.0.1", node.port(),
@@ -325,8 +325,8 @@ class ImportedConfigurationTest extends LinkedBrokers {
 
         connection.openSender("new").send(Message.create("to all")).awaitAccepted();
 
-        assertThat(first.receive(30, TimeUnit.SECONDS)).isNotNull();
-        assertThat(second.receive(30, TimeUnit.SECONDS)).isNotNull();
+        assertThat(first.receive(TestDeadline.SECONDS, TimeUnit.SECONDS)).isNotNull();
+        assertThat(second.receive(TestDeadline.SECONDS, TimeUnit.SECONDS)).isNotNull();
     }
 
     @Test
@@ -344,10 +344,11 @@ class ImportedConfigurationTest extends LinkedBrokers {
         MessageConsumer consumer = session.createConsumer(session.createQueue("q"));
 
         for (int attempt = 1; attempt <= 3; attempt++) {
-            assertThat(consumer.receive(30_000).getIntProperty("JMSXDeliveryCount")).isEqualTo(attempt);
+            assertThat(consumer.receive(TestDeadline.MILLIS).getIntProperty("JMSXDeliveryCount")).isEqualTo(attempt);
             session.rollback();
         }
 
-        assertThat(session.createConsumer(session.createQueue("ActiveMQ.DLQ")).receive(30_000)).isNotNull();
+        assertThat(session.createConsumer(session.createQueue("ActiveMQ.DLQ")).receive(TestDeadline.MILLIS))
+                .isNotNull();
     }
 }

@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import com.rabbitmq.client.MessageProperties;
 import io.sluicemq.api.admin.Counter;
 import io.sluicemq.testkit.TcpProxy;
+import io.sluicemq.testkit.TestDeadline;
 import jakarta.jms.BytesMessage;
 import jakarta.jms.MessageConsumer;
 import jakarta.jms.Session;
@@ -30,7 +31,7 @@ class LargeMessageLinkTest extends LinkedBrokers {
         byte[] body = new byte[3 << 20];
         new SplittableRandom(1).nextBytes(body);
         source.channel.basicPublish("", "q", MessageProperties.PERSISTENT_BASIC, body);
-        source.channel.waitForConfirmsOrDie(30_000);
+        source.channel.waitForConfirmsOrDie(TestDeadline.MILLIS);
         Session sending = source.jms();
         BytesMessage message = sending.createBytesMessage();
         message.writeBytes(body);
@@ -39,12 +40,12 @@ class LargeMessageLinkTest extends LinkedBrokers {
         Session receiving = target.jms();
         MessageConsumer consumer = receiving.createConsumer(receiving.createQueue("q"));
         for (int i = 0; i < 2; i++) {
-            assertThat(consumer.receive(30_000).getBody(byte[].class)).isEqualTo(body);
+            assertThat(consumer.receive(TestDeadline.MILLIS).getBody(byte[].class)).isEqualTo(body);
             proxy.disconnect(); // the next body or the last outcome is in flight
         }
 
         source.publish("q", 0, 1);
-        assertThat(consumer.receive(30_000).getBody(byte[].class)).isEqualTo(Node.body(0));
+        assertThat(consumer.receive(TestDeadline.MILLIS).getBody(byte[].class)).isEqualTo(Node.body(0));
         for (Node node : List.of(source, target)) {
             eventually(() -> assertThat(node.broker.counters().get(Counter.CHUNKED_BODIES)).isZero());
         }

@@ -7,6 +7,7 @@ import com.rabbitmq.client.MessageProperties;
 import io.sluicemq.api.link.LinkState;
 import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
 import io.sluicemq.testkit.LogCapture;
+import io.sluicemq.testkit.TestDeadline;
 import jakarta.jms.MessageConsumer;
 import jakarta.jms.Session;
 import java.util.List;
@@ -26,7 +27,7 @@ class LinkLimitsTest extends LinkedBrokers {
         for (int i = 0; i < count; i++) {
             node.channel.basicPublish("", queue, MessageProperties.PERSISTENT_BASIC, new byte[bytes]);
         }
-        node.channel.waitForConfirmsOrDie(30_000);
+        node.channel.waitForConfirmsOrDie(TestDeadline.MILLIS);
     }
 
     @ParameterizedTest

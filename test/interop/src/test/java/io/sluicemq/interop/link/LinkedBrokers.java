@@ -12,6 +12,7 @@ import io.sluicemq.harness.JmsLibrary;
 import io.sluicemq.harness.RealClients;
 import io.sluicemq.metadata.config.StorageConfigKeys;
 import io.sluicemq.server.InternalBroker;
+import io.sluicemq.testkit.TestDeadline;
 import jakarta.jms.Session;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -69,7 +70,7 @@ abstract class LinkedBrokers {
         Awaitility.await()
                 .pollInSameThread()
                 .pollInterval(Duration.ofMillis(20))
-                .atMost(Duration.ofSeconds(60))
+                .atMost(TestDeadline.DURATION)
                 .untilAsserted(assertion);
     }
 
@@ -125,7 +126,7 @@ abstract class LinkedBrokers {
             for (int i = from; i < to; i++) {
                 channel.basicPublish("", queue, MessageProperties.PERSISTENT_BASIC, body(i));
             }
-            channel.waitForConfirmsOrDie(30_000);
+            channel.waitForConfirmsOrDie(TestDeadline.MILLIS);
         }
 
         static byte[] body(int number) {

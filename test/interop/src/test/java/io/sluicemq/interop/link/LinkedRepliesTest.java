@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import com.rabbitmq.client.AMQP;
 import com.rabbitmq.client.Channel;
+import io.sluicemq.testkit.TestDeadline;
 import jakarta.jms.Destination;
 import jakarta.jms.InvalidDestinationException;
 import jakarta.jms.Message;
@@ -22,8 +23,6 @@ import org.junit.jupiter.params.provider.ValueSource;
 /** Request/reply over temporary destinations, against the direction of the links. */
 @Tag("full")
 class LinkedRepliesTest extends LinkedBrokers {
-
-    private static final int TIMEOUT_MILLIS = 30_000;
 
     /** Reply routes propagate asynchronously after a link connects. */
     private static void awaitReplyRoute(Node from, Node to) throws Exception {
@@ -49,12 +48,12 @@ class LinkedRepliesTest extends LinkedBrokers {
             request.setJMSReplyTo(replyTo);
             client.createProducer(client.createQueue("requests")).send(request);
 
-            Destination received = requests.receive(TIMEOUT_MILLIS).getJMSReplyTo();
+            Destination received = requests.receive(TestDeadline.MILLIS).getJMSReplyTo();
             server.createProducer(received).send(server.createTextMessage("named"));
             server.createProducer(null).send(received, server.createTextMessage("anonymous"));
 
-            assertThat(replies.receive(TIMEOUT_MILLIS).getBody(String.class)).isEqualTo("named");
-            assertThat(replies.receive(TIMEOUT_MILLIS).getBody(String.class)).isEqualTo("anonymous");
+            assertThat(replies.receive(TestDeadline.MILLIS).getBody(String.class)).isEqualTo("named");
+            assertThat(replies.receive(TestDeadline.MILLIS).getBody(String.class)).isEqualTo("anonymous");
         }
 
         b.reload("");
@@ -84,7 +83,7 @@ class LinkedRepliesTest extends LinkedBrokers {
         a.channel.basicPublish(
                 "", "requests", new AMQP.BasicProperties.Builder().replyTo(replyTo).build(), Node.body(7));
 
-        assertThat(reply.get(TIMEOUT_MILLIS, TimeUnit.MILLISECONDS)).isEqualTo(Node.body(7));
+        assertThat(reply.get(TestDeadline.MILLIS, TimeUnit.MILLISECONDS)).isEqualTo(Node.body(7));
     }
 
     @Test
@@ -147,6 +146,6 @@ class LinkedRepliesTest extends LinkedBrokers {
         a.consume(healthy, 1, true).awaitInOrder(20);
         CountDownLatch replies = new CountDownLatch(300);
         a.channel.basicConsume(full, true, (_, _) -> replies.countDown(), _ -> {});
-        assertThat(replies.await(60, TimeUnit.SECONDS)).isTrue();
+        assertThat(replies.await(TestDeadline.SECONDS, TimeUnit.SECONDS)).isTrue();
     }
 }

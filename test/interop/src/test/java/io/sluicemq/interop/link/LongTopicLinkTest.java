@@ -3,8 +3,8 @@ package io.sluicemq.interop.link;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.sluicemq.harness.RawMqttClient;
+import io.sluicemq.testkit.TestDeadline;
 import java.io.IOException;
-import java.time.Duration;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
@@ -37,7 +37,7 @@ class LongTopicLinkTest extends LinkedBrokers {
     }
 
     private RawMqttClient connect(Node node) throws IOException {
-        RawMqttClient client = closing(new RawMqttClient(node.port(), 5, Duration.ofMinutes(1)));
+        RawMqttClient client = closing(new RawMqttClient(node.port(), 5, TestDeadline.DURATION));
         client.connect("client", true, "", null, "guest", "guest");
         return client;
     }

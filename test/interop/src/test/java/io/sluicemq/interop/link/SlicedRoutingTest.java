@@ -7,11 +7,11 @@ import com.rabbitmq.client.AMQP;
 import com.rabbitmq.client.Channel;
 import com.rabbitmq.client.GetResponse;
 import io.sluicemq.harness.RawMqttClient;
+import io.sluicemq.testkit.TestDeadline;
 import jakarta.jms.BytesMessage;
 import jakarta.jms.MessageProducer;
 import jakarta.jms.Session;
 import java.net.Socket;
-import java.time.Duration;
 import java.util.ArrayList;
 import java.util.HexFormat;
 import java.util.List;
@@ -88,7 +88,7 @@ class SlicedRoutingTest extends LinkedBrokers {
         publishAll(channel);
         switch (request) {
             case "commit" -> channel.txCommit();
-            case "confirm" -> channel.waitForConfirmsOrDie(60_000);
+            case "confirm" -> channel.waitForConfirmsOrDie(TestDeadline.MILLIS);
             default -> channel.queueDeclare();
         }
 
@@ -138,7 +138,7 @@ class SlicedRoutingTest extends LinkedBrokers {
     @ParameterizedTest
     @ValueSource(ints = {0, 2, 3, 4})
     void shouldAcknowledgeMqttMessagesInOrderAndPublishTheWillLast(int flags) throws Exception {
-        try (RawMqttClient client = new RawMqttClient(node.port(), 5, Duration.ofSeconds(60))) {
+        try (RawMqttClient client = new RawMqttClient(node.port(), 5, TestDeadline.DURATION)) {
             client.connect("c", true, "",
                     new RawMqttClient.Will(flags / 2 * 8 + flags % 2 * 32, userProperty(2), "t", "will"), "guest",
                     "guest");

@@ -3,6 +3,7 @@ package io.sluicemq.interop.management;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.sluicemq.testkit.TestDeadline;
 import jakarta.jms.Destination;
 import jakarta.jms.JMSException;
 import jakarta.jms.Message;
@@ -54,7 +55,7 @@ class ApplicationServerTest extends ManagedBroker {
             sender.createProducer(sender.createTopic("news")).send(sender.createMessage());
         }
         for (ClientConsumer bean : beans) {
-            bean.receive(TIMEOUT_MILLIS).acknowledge();
+            bean.receive(TestDeadline.MILLIS).acknowledge();
             bean.close();
         }
         second.deleteQueue(queue);
@@ -81,7 +82,8 @@ class ApplicationServerTest extends ManagedBroker {
                 requester.createProducer(requester.createQueue("requests")).send(request);
                 Destination received = next(requests).getJMSReplyTo();
                 responder.createProducer(received).send(responder.createMessage());
-                assertThat(replies.receive(TIMEOUT_MILLIS)).as("the reply to %s as %s", replyTo, received).isNotNull();
+                assertThat(replies.receive(TestDeadline.MILLIS)).as("the reply to %s as %s", replyTo, received)
+                        .isNotNull();
             }
         }
     }

@@ -12,6 +12,7 @@ import io.sluicemq.broker.settings.SlowConsumerPolicy;
 import io.sluicemq.server.AddressOptions;
 import io.sluicemq.server.InternalBroker;
 import io.sluicemq.server.SlowConsumerOptions;
+import io.sluicemq.testkit.TestDeadline;
 import jakarta.jms.Connection;
 import jakarta.jms.DeliveryMode;
 import jakarta.jms.JMSException;
@@ -58,7 +59,7 @@ class EventsTest extends ManagedBroker {
         channel.queueDeclare("after", true, false, false, null);
         app.createConsumer(app.createTopic("news"));
 
-        await().atMost(TIMEOUT).untilAsserted(() -> {
+        await().untilAsserted(() -> {
             assertThat(source.getQueues())
                     .containsExactlyInAnyOrder(new ActiveMQQueue("before"), new ActiveMQQueue("after"));
             assertThat(source.getTopics())
@@ -66,7 +67,7 @@ class EventsTest extends ManagedBroker {
         });
         channel.queueDelete("before");
         subscriber.close();
-        await().atMost(TIMEOUT).untilAsserted(() -> {
+        await().untilAsserted(() -> {
             assertThat(source.getQueues()).containsExactly(new ActiveMQQueue("after"));
             assertThat(source.getTopics()).containsExactly(new ActiveMQTopic("news"));
         });
@@ -163,13 +164,13 @@ class EventsTest extends ManagedBroker {
         producer.basicPublish("", "small", null, new byte[1]);
         producer.basicPublish("", "small", null, new byte[1]);
 
-        Delivery blocked = events.poll(TIMEOUT_MILLIS, TimeUnit.MILLISECONDS);
+        Delivery blocked = events.poll(TestDeadline.MILLIS, TimeUnit.MILLISECONDS);
         assertThat(blocked.getEnvelope().getRoutingKey()).isEqualTo("producer.blocked");
         assertThat(blocked.getBody()).isEmpty();
         assertThat(blocked.getProperties().getHeaders().get("address")).hasToString("small");
         assertThat(blocked.getProperties().getHeaders().get("reason").toString()).contains("max-size-messages");
         monitor.queuePurge("small");
-        assertThat(events.poll(TIMEOUT_MILLIS, TimeUnit.MILLISECONDS).getEnvelope().getRoutingKey())
+        assertThat(events.poll(TestDeadline.MILLIS, TimeUnit.MILLISECONDS).getEnvelope().getRoutingKey())
                 .isEqualTo("producer.unblocked");
     }
 
@@ -179,14 +180,14 @@ class EventsTest extends ManagedBroker {
         monitor.queueDeclare("small", true, false, false, null);
         monitor.confirmSelect();
         monitor.basicPublish("", "small", null, new byte[] {7});
-        monitor.waitForConfirmsOrDie(TIMEOUT_MILLIS);
+        monitor.waitForConfirmsOrDie(TestDeadline.MILLIS);
         monitor.queueBind("small", "amq.rabbitmq.event", "queue.created");
 
         for (int i = 0; i < 3; i++) {
             monitor.queueDeclare();
         }
 
-        await().atMost(TIMEOUT).until(() -> broker.counters().get(Counter.EVENTS_DROPPED) == 3);
+        await().until(() -> broker.counters().get(Counter.EVENTS_DROPPED) == 3);
         assertThat(monitor.basicGet("small", true).getBody()).containsExactly(7);
         assertReaches(() -> broker.counters().get(Counter.EVENTS_PUBLISHED), 0);
     }

@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import com.rabbitmq.client.Channel;
 import io.sluicemq.server.InternalBroker;
+import io.sluicemq.testkit.TestDeadline;
 import jakarta.jms.Connection;
 import jakarta.jms.ConnectionFactory;
 import jakarta.jms.JMSException;
@@ -12,7 +13,6 @@ import jakarta.jms.MessageConsumer;
 import jakarta.jms.Session;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.time.Duration;
 import java.util.ArrayDeque;
 import java.util.Deque;
 import org.apache.activemq.ActiveMQConnectionFactory;
@@ -26,8 +26,6 @@ import org.junit.jupiter.api.io.TempDir;
 abstract class ManagedBroker {
 
     static final String PASSWORD = "secret";
-    static final long TIMEOUT_MILLIS = 30_000;
-    static final Duration TIMEOUT = Duration.ofMillis(TIMEOUT_MILLIS);
 
     private static final String CONFIGURATION = """
             storage: {segment-size: 4MiB}
@@ -113,7 +111,7 @@ abstract class ManagedBroker {
     }
 
     static Message next(MessageConsumer consumer) throws JMSException {
-        Message message = consumer.receive(TIMEOUT_MILLIS);
+        Message message = consumer.receive(TestDeadline.MILLIS);
         assertThat(message).as("the next message").isNotNull();
         return message;
     }

@@ -10,6 +10,7 @@ import com.rabbitmq.client.AMQP;
 import com.rabbitmq.client.Channel;
 import com.rabbitmq.client.GetResponse;
 import io.sluicemq.testkit.LogCapture;
+import io.sluicemq.testkit.TestDeadline;
 import jakarta.jms.Connection;
 import jakarta.jms.Destination;
 import jakarta.jms.JMSException;
@@ -194,9 +195,9 @@ class ManagementRequestsTest extends ManagedBroker {
         channel.basicConsume("amq.rabbitmq.reply-to", true, (_, _) -> {}, _ -> {});
         channel.basicPublish(
                 "", "q", new AMQP.BasicProperties.Builder().replyTo("amq.rabbitmq.reply-to").build(), new byte[1]);
-        GetResponse request = await().atMost(TIMEOUT).until(() -> channel.basicGet("q", false), Objects::nonNull);
+        GetResponse request = await().until(() -> channel.basicGet("q", false), Objects::nonNull);
         channel.basicReject(request.getEnvelope().getDeliveryTag(), false);
-        await().atMost(TIMEOUT).until(() -> channel.messageCount("dead") == 1);
+        await().until(() -> channel.messageCount("dead") == 1);
         Session session = session(Client.CORE, "operator");
 
         assertThat(invoke(session, "queue.dead", "moveMessages", "[\"\", \"" + request.getProps().getReplyTo() + "\"]")
@@ -217,7 +218,7 @@ class ManagementRequestsTest extends ManagedBroker {
                 "time", Date.from(Instant.EPOCH), "exchange", "", "routing-keys", List.of("payments"));
         limited.basicPublish("", "own.q",
                 new AMQP.BasicProperties.Builder().headers(Map.of("x-death", List.of(forged))).build(), new byte[1]);
-        await().atMost(TIMEOUT).until(() -> operator.messageCount("own.dead") == 1);
+        await().until(() -> operator.messageCount("own.dead") == 1);
         limited.queueDelete("own.q");
 
         assertThat(invoke(session(Client.CORE, "operator"), "queue.own.dead", "retryMessages", "").getText())
@@ -241,7 +242,7 @@ class ManagementRequestsTest extends ManagedBroker {
                     .build(), ("[\"n = " + n + "\", \"small\"]").getBytes(UTF_8));
         }
 
-        assertThat(replies.poll(TIMEOUT_MILLIS, TimeUnit.MILLISECONDS)).contains("too many operations");
+        assertThat(replies.poll(TestDeadline.MILLIS, TimeUnit.MILLISECONDS)).contains("too many operations");
         assertThat(invoke(session, "queue.orders", "getMessageCount", "").getText()).isEqualTo("[29]");
     }
 
@@ -262,7 +263,7 @@ class ManagementRequestsTest extends ManagedBroker {
         channel.basicPublish("", "activemq.management", request.build(), new byte[0]);
         channel.txCommit();
 
-        assertThat(reply.get(TIMEOUT_MILLIS, TimeUnit.MILLISECONDS)).isEqualTo("[false]");
+        assertThat(reply.get(TestDeadline.MILLIS, TimeUnit.MILLISECONDS)).isEqualTo("[false]");
     }
 
     @Test

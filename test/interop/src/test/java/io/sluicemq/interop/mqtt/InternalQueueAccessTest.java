@@ -14,6 +14,7 @@ import io.sluicemq.harness.EmbeddedBroker;
 import io.sluicemq.harness.RawMqttClient;
 import io.sluicemq.harness.RealClients;
 import io.sluicemq.server.InternalBroker;
+import io.sluicemq.testkit.TestDeadline;
 import java.io.IOException;
 import java.net.URI;
 import java.net.http.HttpClient;
@@ -84,14 +85,14 @@ class InternalQueueAccessTest {
             addUser("ann");
             assertThat(http("root", "PUT", "topic-permissions/%2F/ann",
                     "{'exchange': 'amq.topic', 'write': '^ann[.]', 'read': '^ann[.]'}")).isLessThan(300);
-            RawMqttClient device = new RawMqttClient(started, 5, MqttTest.TIMEOUT);
+            RawMqttClient device = new RawMqttClient(started, 5, TestDeadline.DURATION);
             device.connect("device", true, RawMqttClient.KEEP_SESSION, null, "root", "secret");
             device.send("bob/state", RETAINED_QOS_1, "private");
             device.subscribe("bob/commands", 1, "");
             device.subscribe("$share/g/bob/jobs", 1, "");
             ConnectionFactory factory = RealClients.rabbitMq(started);
             factory.setUri(broker.amqpUri("ann", "secret", "/"));
-            factory.setHandshakeTimeout(60_000);
+            factory.setHandshakeTimeout(TestDeadline.MILLIS);
 
             try (Connection ann = factory.newConnection()) {
                 for (String queue : List.of("amq.retained", "amq.mqtt.session.device", "amq.mqtt.shared.g.bob.jobs")) {

@@ -12,6 +12,7 @@ import io.sluicemq.harness.RawMqttClient.Packet;
 import io.sluicemq.harness.RawMqttClient.Will;
 import io.sluicemq.interop.lab.InteropFixture;
 import io.sluicemq.server.InternalBroker;
+import io.sluicemq.testkit.TestDeadline;
 import java.io.EOFException;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -54,7 +55,7 @@ class MqttConfigurationTest {
     }
 
     private RawMqttClient dial(InternalBroker broker, int version) throws IOException {
-        RawMqttClient client = new RawMqttClient(broker.amqpPort(), version, MqttTest.TIMEOUT);
+        RawMqttClient client = new RawMqttClient(broker.amqpPort(), version, TestDeadline.DURATION);
         resources.add(client);
         return client;
     }

@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.sluicemq.interop.lab.InteropExtension;
 import io.sluicemq.interop.lab.InteropFixture;
+import io.sluicemq.testkit.TestDeadline;
 import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.TimeUnit;
@@ -31,13 +32,13 @@ class MqttPahoTest {
         options.setPassword("guest".toCharArray());
         MqttClient client =
                 new MqttClient(scheme + "://127.0.0.1:" + lab.broker().port(), topic, new MemoryPersistence());
-        client.setTimeToWait(MqttTest.TIMEOUT.toMillis());
+        client.setTimeToWait(TestDeadline.MILLIS);
         client.connect(options);
         try {
             client.subscribe(topic, 2, (_, message) -> received.add(message.getQos() + " " + message));
             for (int qos = 0; qos <= 2; qos++) {
                 client.publish(topic, "m".getBytes(UTF_8), qos, false);
-                assertThat(received.poll(MqttTest.TIMEOUT.toMillis(), TimeUnit.MILLISECONDS)).isEqualTo(qos + " m");
+                assertThat(received.poll(TestDeadline.MILLIS, TimeUnit.MILLISECONDS)).isEqualTo(qos + " m");
             }
         } finally {
             client.disconnect(0);

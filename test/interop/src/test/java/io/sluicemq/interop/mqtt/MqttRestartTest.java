@@ -14,6 +14,7 @@ import io.sluicemq.harness.RawMqttClient;
 import io.sluicemq.harness.RawMqttClient.Will;
 import io.sluicemq.metadata.config.StorageConfigKeys;
 import io.sluicemq.server.InternalBroker;
+import io.sluicemq.testkit.TestDeadline;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -34,7 +35,7 @@ class MqttRestartTest {
 
     private static RawMqttClient connect(InternalBroker broker, String id, Will will, boolean present)
             throws IOException {
-        RawMqttClient client = new RawMqttClient(broker.amqpPort(), 5, MqttTest.TIMEOUT);
+        RawMqttClient client = new RawMqttClient(broker.amqpPort(), 5, TestDeadline.DURATION);
         assertThat(client.connect(id, false, KEEP_SESSION, will, "guest", "guest")).isEqualTo(present);
         return client;
     }
@@ -144,7 +145,7 @@ class MqttRestartTest {
         try (InternalBroker broker = InternalBroker.builder().port(0).data(data).start();
                 RawMqttClient subscriber = connect(broker, "s", null, true);
                 RawMqttClient publisher = connect(broker, "p", null, true);
-                RawMqttClient successor = new RawMqttClient(broker.amqpPort(), 5, MqttTest.TIMEOUT)) {
+                RawMqttClient successor = new RawMqttClient(broker.amqpPort(), 5, TestDeadline.DURATION)) {
             assertThat(MqttTest.expect(subscriber, "once", 12).id()).isEqualTo(id);
             publisher.publish("t", 12, 7, "", "once".getBytes(UTF_8));
             publisher.expect(PUBREC);
@@ -184,7 +185,7 @@ class MqttRestartTest {
                 Connection amqp = connectAmqp(broker);
                 RawMqttClient subscriber = connect(broker, "s", null, true);
                 RawMqttClient member = connect(broker, "m", null, true);
-                RawMqttClient successor = new RawMqttClient(broker.amqpPort(), 5, MqttTest.TIMEOUT)) {
+                RawMqttClient successor = new RawMqttClient(broker.amqpPort(), 5, TestDeadline.DURATION)) {
             successor.connect("p", true, "", null, "guest", "guest");
             assertThat(MqttTest.expect(member, "will", 2).topic()).isEqualTo(willTopic);
             for (String topic : topics) {
@@ -198,7 +199,7 @@ class MqttRestartTest {
             var first = channel.basicGet("all", false);
             assertThat(first.getEnvelope().getRoutingKey()).isEqualTo("a." + "é".repeat(126));
             channel.basicReject(first.getEnvelope().getDeliveryTag(), false);
-            var dead = Awaitility.await().atMost(MqttTest.TIMEOUT).until(() -> channel.basicGet("dead", true),
+            var dead = Awaitility.await().until(() -> channel.basicGet("dead", true),
                     Objects::nonNull);
             assertThat(dead.getProps().getHeaders().get("x-mqtt-topic")).hasToString(topics.getFirst());
         }

@@ -20,6 +20,7 @@ import io.sluicemq.interop.lab.InteropExtension;
 import io.sluicemq.interop.lab.InteropFixture;
 import io.sluicemq.server.AddressOptions;
 import io.sluicemq.server.SlowConsumerOptions;
+import io.sluicemq.testkit.TestDeadline;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.HexFormat;
@@ -37,7 +38,6 @@ import org.junit.jupiter.params.provider.CsvSource;
 @ExtendWith(InteropExtension.class)
 @Tag("full")
 class MqttTest {
-    static final Duration TIMEOUT = Duration.ofSeconds(Long.getLong("contract.timeout", 15));
     private static final int QOS1 = 2;
     private static final int QOS2 = 4;
     private static final int RETAIN = 1;
@@ -54,7 +54,7 @@ class MqttTest {
     }
 
     private RawMqttClient dial(int version) throws IOException {
-        return lab.closing(new RawMqttClient(lab.broker().port(), version, TIMEOUT));
+        return lab.closing(new RawMqttClient(lab.broker().port(), version, TestDeadline.DURATION));
     }
 
     private RawMqttClient connect() throws IOException {

@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.sluicemq.interop.lab.DisabledOnRabbitMq;
 import io.sluicemq.interop.lab.InteropFixture;
+import io.sluicemq.testkit.TestDeadline;
 import jakarta.jms.Connection;
 import jakarta.jms.DeliveryMode;
 import jakarta.jms.Message;
@@ -71,7 +72,7 @@ class OpenWireAcknowledgementTest extends OpenWireTestBase {
     private static Message receive(MessageConsumer consumer, int count, List<String> texts) throws Exception {
         TextMessage message = null;
         for (int i = 0; i < count; i++) {
-            message = (TextMessage) consumer.receive(TIMEOUT_MILLIS);
+            message = (TextMessage) consumer.receive(TestDeadline.MILLIS);
             texts.add(message.getText());
         }
         return message;

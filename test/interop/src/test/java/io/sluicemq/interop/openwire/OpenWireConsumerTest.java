@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.sluicemq.interop.lab.BugReport;
 import io.sluicemq.interop.lab.DisabledOnRabbitMq;
 import io.sluicemq.interop.lab.InteropFixture;
+import io.sluicemq.testkit.ShortWait;
 import jakarta.jms.Connection;
 import jakarta.jms.DeliveryMode;
 import jakarta.jms.Message;
@@ -43,7 +44,7 @@ class OpenWireConsumerTest extends OpenWireTestBase {
         Session session = session(connect("jms.prefetchPolicy.all=0"));
         MessageConsumer consumer = session.createConsumer(queue);
         assertThat(consumer.receiveNoWait()).isNull();
-        assertThat(consumer.receive(1)).isNull();
+        assertThat(consumer.receive(ShortWait.millis(1))).isNull();
 
         send(session, queue, "1", "2", "3");
 

@@ -10,6 +10,7 @@ import io.sluicemq.metadata.config.LimitConfigKeys;
 import io.sluicemq.protocol.openwire.codec.OpenWireFrames;
 import io.sluicemq.server.InternalBroker;
 import io.sluicemq.testkit.PagingFault;
+import io.sluicemq.testkit.TestDeadline;
 import jakarta.jms.Connection;
 import jakarta.jms.DeliveryMode;
 import jakarta.jms.JMSException;
@@ -86,7 +87,7 @@ class OpenWireLimitsTest extends OpenWireTestBase {
 
         connection.getTransport().narrow(Socket.class).getOutputStream().write(truncated.array());
 
-        failure.get(TIMEOUT_MILLIS, TimeUnit.MILLISECONDS);
+        failure.get(TestDeadline.MILLIS, TimeUnit.MILLISECONDS);
         send(observer, queue, "next");
         expect(observer.createConsumer(queue), text, "next");
     }

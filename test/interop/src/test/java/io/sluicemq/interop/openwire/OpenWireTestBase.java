@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.sluicemq.interop.lab.InteropExtension;
 import io.sluicemq.interop.lab.InteropFixture;
+import io.sluicemq.testkit.TestDeadline;
 import jakarta.jms.Connection;
 import jakarta.jms.Destination;
 import jakarta.jms.JMSException;
@@ -24,7 +25,6 @@ import org.junit.jupiter.api.extension.ExtendWith;
 /** Connections to the shared broker, and common operations. */
 @ExtendWith(InteropExtension.class)
 abstract class OpenWireTestBase {
-    static final long TIMEOUT_MILLIS = 1000 * Long.getLong("contract.timeout", 15);
 
     InteropFixture lab;
 
@@ -75,7 +75,7 @@ abstract class OpenWireTestBase {
     static Message expect(MessageConsumer consumer, String... texts) throws JMSException {
         TextMessage message = null;
         for (String text : texts) {
-            message = (TextMessage) consumer.receive(TIMEOUT_MILLIS);
+            message = (TextMessage) consumer.receive(TestDeadline.MILLIS);
             assertThat(message).as("message %s", text).isNotNull();
             assertThat(message.getText()).isEqualTo(text);
         }

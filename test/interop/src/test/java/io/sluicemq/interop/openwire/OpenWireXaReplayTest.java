@@ -1,6 +1,5 @@
 package io.sluicemq.interop.openwire;
 
-import static io.sluicemq.interop.openwire.OpenWireTestBase.TIMEOUT_MILLIS;
 import static io.sluicemq.interop.openwire.OpenWireTestBase.expect;
 import static io.sluicemq.interop.openwire.OpenWireTestBase.inBackground;
 import static io.sluicemq.interop.openwire.OpenWireTestBase.send;
@@ -11,6 +10,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import io.sluicemq.interop.lab.InteropFixture;
 import io.sluicemq.server.InternalBroker;
 import io.sluicemq.testkit.TcpProxy;
+import io.sluicemq.testkit.TestDeadline;
 import jakarta.jms.Connection;
 import jakarta.jms.JMSException;
 import jakarta.jms.MessageConsumer;
@@ -164,7 +164,7 @@ class OpenWireXaReplayTest {
 
         reconnect(false);
 
-        ended.get(TIMEOUT_MILLIS, TimeUnit.MILLISECONDS);
+        ended.get(TestDeadline.MILLIS, TimeUnit.MILLISECONDS);
         assertRolledBackAndRetry(xid, XAException.XA_RBINTEGRITY); // from the client itself
     }
 
@@ -189,7 +189,7 @@ class OpenWireXaReplayTest {
         });
         InteropFixture.until("withheld", () -> proxy.withheldWrites() > 0);
         reconnect(restart);
-        ended.get(TIMEOUT_MILLIS, TimeUnit.MILLISECONDS);
+        ended.get(TestDeadline.MILLIS, TimeUnit.MILLISECONDS);
 
         assertThatThrownBy(() -> resource.prepare(xid)).hasMessageContaining("acknowledgement was lost")
                 .hasFieldOrPropertyWithValue("errorCode", XAException.XA_RBROLLBACK);
@@ -235,7 +235,7 @@ class OpenWireXaReplayTest {
     }
 
     private Xid runInBranch(Semaphore dispatched) throws Exception {
-        assertThat(dispatched.tryAcquire(TIMEOUT_MILLIS, TimeUnit.MILLISECONDS)).isTrue();
+        assertThat(dispatched.tryAcquire(TestDeadline.MILLIS, TimeUnit.MILLISECONDS)).isTrue();
         Xid xid = begin();
         session.run();
         return xid;
@@ -306,7 +306,7 @@ class OpenWireXaReplayTest {
         Future<T> response = inBackground(request);
         InteropFixture.until("applied", applied);
         reconnect(restart);
-        return response.get(TIMEOUT_MILLIS, TimeUnit.MILLISECONDS);
+        return response.get(TestDeadline.MILLIS, TimeUnit.MILLISECONDS);
     }
 
     private void reconnect(boolean restart) throws Exception {

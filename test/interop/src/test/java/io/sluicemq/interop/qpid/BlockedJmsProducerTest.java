@@ -7,6 +7,8 @@ import io.sluicemq.harness.EmbeddedBroker;
 import io.sluicemq.interop.lab.InteropFixture;
 import io.sluicemq.interop.lab.Spec;
 import io.sluicemq.server.AddressOptions;
+import io.sluicemq.testkit.ShortWait;
+import io.sluicemq.testkit.TestDeadline;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
@@ -24,7 +26,6 @@ import javax.jms.Queue;
 import javax.jms.Session;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
-import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.parallel.Execution;
 import org.junit.jupiter.api.parallel.ExecutionMode;
 
@@ -33,7 +34,6 @@ import org.junit.jupiter.api.parallel.ExecutionMode;
  * with the others, because that timeout is long.
  */
 @Execution(ExecutionMode.CONCURRENT)
-@Timeout(180)
 @Tag("full")
 class BlockedJmsProducerTest {
 
@@ -73,7 +73,7 @@ class BlockedJmsProducerTest {
         Session session = connection.createSession(false, Session.AUTO_ACKNOWLEDGE);
         MessageConsumer consumer = session.createConsumer(queue(session, name));
         for (int i = 0; i < count; i++) {
-            javax.jms.Message next = consumer.receive(10_000);
+            javax.jms.Message next = consumer.receive(TestDeadline.MILLIS);
             assertThat(next).as("message %s", i).isNotNull();
             assertThat(next.getIntProperty("number")).isEqualTo(i);
         }
@@ -133,16 +133,16 @@ class BlockedJmsProducerTest {
             while (System.nanoTime() < end) {
                 assertThat(sending).isNotDone();
                 lab.send("other", "m");
-                assertThat(taking.receive(10_000)).isNotNull();
+                assertThat(taking.receive(TestDeadline.MILLIS)).isNotNull();
                 // No further message is expected; the receive timeout spaces out the rounds.
-                assertThat(taking.receive(500)).isNull();
+                assertThat(taking.receive(ShortWait.millis(500))).isNull();
             }
             assertThat(sent.get()).isLessThan(messages);
             assertThat(problems).isEmpty();
 
             drain(connect(lab), name, messages);
 
-            sending.get(10, TimeUnit.SECONDS);
+            sending.get(TestDeadline.SECONDS, TimeUnit.SECONDS);
             assertThat(gaps).as("some sends blocked, but none reached the client timeout")
                     .anyMatch(nanos -> nanos > Duration.ofSeconds(20).toNanos())
                     .allMatch(nanos -> nanos < CLIENT_LIMIT.toNanos());
@@ -178,7 +178,7 @@ class BlockedJmsProducerTest {
 
             drain(connect(lab), name, 200);
 
-            sending.get(10, TimeUnit.SECONDS);
+            sending.get(TestDeadline.SECONDS, TimeUnit.SECONDS);
             assertThat(commits).hasValue(10);
             assertThat(problems).isEmpty();
             lab.cleanUp();

@@ -8,6 +8,7 @@ import io.sluicemq.harness.BrokerUnderTest;
 import io.sluicemq.interop.lab.DisabledOnRabbitMq;
 import io.sluicemq.interop.lab.InteropExtension;
 import io.sluicemq.interop.lab.InteropFixture;
+import io.sluicemq.testkit.TestDeadline;
 import java.math.BigDecimal;
 import java.util.Collections;
 import java.util.Date;
@@ -34,8 +35,6 @@ import org.junit.jupiter.params.provider.ValueSource;
 @DisabledOnRabbitMq("does not speak AMQP 0-10")
 @Tag("full")
 class QpidAmqp010Test {
-
-    private static final long WAIT = 20_000;
 
     private static Session session(InteropFixture lab, String options) throws Exception {
         return connect(lab, options).createSession(false, Session.AUTO_ACKNOWLEDGE);
@@ -78,7 +77,7 @@ class QpidAmqp010Test {
         Session session = session(lab, "");
         MessageConsumer consumer = session.createConsumer(session.createQueue(address));
         session.createProducer(session.createQueue(address)).send(session.createTextMessage("m"));
-        assertThat(text(consumer.receive(WAIT))).isEqualTo("m");
+        assertThat(text(consumer.receive(TestDeadline.MILLIS))).isEqualTo("m");
         consumer.close();
         session.close();
     }
@@ -94,7 +93,7 @@ class QpidAmqp010Test {
         session.createDurableSubscriber(topic, name, "JMSPriority = 4", true).close();
         producer.send(other.createTextMessage("kept"));
         MessageConsumer same = session.createDurableSubscriber(topic, name, "JMSPriority = 4", true);
-        assertThat(text(same.receive(WAIT))).isEqualTo("kept");
+        assertThat(text(same.receive(TestDeadline.MILLIS))).isEqualTo("kept");
         same.close();
         producer.send(other.createTextMessage("discarded"));
         assertThat(session.createDurableSubscriber(topic, name, "JMSPriority > 0", true).receiveNoWait()).isNull();
@@ -127,7 +126,7 @@ class QpidAmqp010Test {
         sender.createProducer(sender.createQueue(address)).send(sender.createTextMessage("m"));
         for (int i = 0; i < 4; i++) {
             Session session = connect(lab, "").createSession(true, Session.SESSION_TRANSACTED);
-            Message message = session.createConsumer(session.createQueue(address)).receive(WAIT);
+            Message message = session.createConsumer(session.createQueue(address)).receive(TestDeadline.MILLIS);
             assertThat(text(message)).isEqualTo("m");
             assertThat(message.getJMSRedelivered()).isEqualTo(i > 0);
             session.close();
@@ -145,7 +144,7 @@ class QpidAmqp010Test {
         }
         MessageConsumer consumer = session.createConsumer(queue);
         for (int i = 0; i < 1200; i++) {
-            assertThat(text(consumer.receive(WAIT))).isEqualTo(i + padding);
+            assertThat(text(consumer.receive(TestDeadline.MILLIS))).isEqualTo(i + padding);
         }
     }
 
@@ -168,7 +167,7 @@ class QpidAmqp010Test {
                 .build();
         lab.send(name, properties, "m");
         Session session = session(lab, "");
-        Message message = session.createConsumer(session.createQueue(name)).receive(WAIT);
+        Message message = session.createConsumer(session.createQueue(name)).receive(TestDeadline.MILLIS);
         assertThat(message.getJMSPriority()).isEqualTo(9);
         assertThat(message.getJMSMessageID()).startsWith("ID:");
         assertThat(message.getJMSExpiration()).isPositive();

@@ -8,6 +8,7 @@ import io.sluicemq.harness.BrokerUnderTest;
 import io.sluicemq.interop.lab.DisabledOnRabbitMq;
 import io.sluicemq.interop.lab.InteropExtension;
 import io.sluicemq.interop.lab.InteropFixture;
+import io.sluicemq.testkit.TestDeadline;
 import java.util.Collections;
 import java.util.Enumeration;
 import java.util.List;
@@ -59,7 +60,7 @@ class QpidDialectTest {
 
     private static void expect(MessageConsumer consumer, int... numbers) throws JMSException {
         for (int n : numbers) {
-            assertThat(consumer.receive(10_000).getIntProperty("n")).isEqualTo(n);
+            assertThat(consumer.receive(TestDeadline.MILLIS).getIntProperty("n")).isEqualTo(n);
         }
     }
 

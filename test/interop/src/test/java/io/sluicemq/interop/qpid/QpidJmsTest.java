@@ -10,7 +10,7 @@ import io.sluicemq.interop.lab.DisabledOnRabbitMq;
 import io.sluicemq.interop.lab.InteropExtension;
 import io.sluicemq.interop.lab.InteropFixture;
 import io.sluicemq.interop.lab.Spec;
-import java.time.Duration;
+import io.sluicemq.testkit.TestDeadline;
 import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.TimeUnit;
@@ -26,15 +26,12 @@ import javax.jms.Topic;
 import org.apache.qpid.QpidException;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
-import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.extension.ExtendWith;
 
 /** Binding URLs and options of this client over AMQP 0-9-1. The contract suite covers the standard JMS features. */
 @ExtendWith(InteropExtension.class)
 @Tag("full")
 class QpidJmsTest {
-
-    private static final long WAIT = 5_000;
 
     /** An address of an existing queue, which the client declares passively at most. */
     private static Queue queue(Session session, String name) throws JMSException {
@@ -63,7 +60,7 @@ class QpidJmsTest {
         Queue queue = queue(session, name);
         MessageConsumer consumer = session.createConsumer(queue);
         session.createProducer(queue).send(session.createTextMessage("m"));
-        assertThat(text(consumer.receive(WAIT))).isEqualTo("m");
+        assertThat(text(consumer.receive(TestDeadline.MILLIS))).isEqualTo("m");
         assertThat(lab.queueExists(name)).isTrue();
     }
 
@@ -77,12 +74,12 @@ class QpidJmsTest {
         Connection connection = QpidClient.connect(lab);
         Session session = connection.createSession(false, Session.CLIENT_ACKNOWLEDGE);
         MessageConsumer consumer = session.createConsumer(queue(session, name));
-        assertThat(text(consumer.receive(WAIT))).isEqualTo("1");
+        assertThat(text(consumer.receive(TestDeadline.MILLIS))).isEqualTo("1");
         session.recover();
-        Message again = consumer.receive(WAIT);
+        Message again = consumer.receive(TestDeadline.MILLIS);
         assertThat(text(again)).isEqualTo("1");
         assertThat(again.getJMSRedelivered()).isTrue();
-        assertThat(text(consumer.receive(WAIT))).isEqualTo("2");
+        assertThat(text(consumer.receive(TestDeadline.MILLIS))).isEqualTo("2");
         again.acknowledge();
         session.close();
         assertThat(lab.depth(name)).isZero();
@@ -103,7 +100,7 @@ class QpidJmsTest {
             producer.send(producing.createTextMessage(Integer.toString(i)));
         }
         for (int i = 0; i < 100; i++) {
-            assertThat(text(arrived.poll(WAIT, TimeUnit.MILLISECONDS))).isEqualTo(Integer.toString(i));
+            assertThat(text(arrived.poll(TestDeadline.MILLIS, TimeUnit.MILLISECONDS))).isEqualTo(Integer.toString(i));
         }
         consuming.close();
         assertThat(lab.depth(name)).isZero();
@@ -118,8 +115,8 @@ class QpidJmsTest {
         Session session = connection.createSession(false, Session.CLIENT_ACKNOWLEDGE);
         MessageConsumer consumer = session.createConsumer(queue(session, name));
         lab.send(name, "1", "2");
-        assertThat(consumer.receive(WAIT)).isNotNull();
-        assertThat(consumer.receive(WAIT)).isNotNull();
+        assertThat(consumer.receive(TestDeadline.MILLIS)).isNotNull();
+        assertThat(consumer.receive(TestDeadline.MILLIS)).isNotNull();
         assertThat(consumer.receiveNoWait()).isNull();
     }
 
@@ -135,12 +132,12 @@ class QpidJmsTest {
         MessageConsumer one = session.createConsumer(exact);
         MessageConsumer two = session.createConsumer(exact);
         session.createProducer(exact).send(session.createTextMessage("1"));
-        assertThat(text(one.receive(WAIT))).isEqualTo("1");
-        assertThat(text(two.receive(WAIT))).isEqualTo("1");
+        assertThat(text(one.receive(TestDeadline.MILLIS))).isEqualTo("1");
+        assertThat(text(two.receive(TestDeadline.MILLIS))).isEqualTo("1");
         assertThat(all).isNotNull();
         one.close();
         session.createProducer(exact).send(session.createTextMessage("2"));
-        assertThat(text(two.receive(WAIT))).isEqualTo("2");
+        assertThat(text(two.receive(TestDeadline.MILLIS))).isEqualTo("2");
     }
 
     @Test
@@ -162,7 +159,7 @@ class QpidJmsTest {
         second.start();
         Session again = second.createSession(false, Session.AUTO_ACKNOWLEDGE);
         MessageConsumer subscriber = again.createDurableSubscriber(topic, subscription);
-        assertThat(subscriber.receive(WAIT)).isNotNull();
+        assertThat(subscriber.receive(TestDeadline.MILLIS)).isNotNull();
         assertThat(subscriber.receiveNoWait()).isNull();
         subscriber.close();
         again.unsubscribe(subscription);
@@ -182,7 +179,7 @@ class QpidJmsTest {
         producer.send(session.createTextMessage("short"));
         producer.setTimeToLive(60_000);
         producer.send(session.createTextMessage("long"));
-        await().atMost(Duration.ofSeconds(5)).until(() -> lab.depth(name) == 1);
+        await().until(() -> lab.depth(name) == 1);
         GetResponse left = lab.take(name).getFirst();
         assertThat(InteropFixture.text(left)).isEqualTo("long");
         assertThat(Long.parseLong(left.getProps().getExpiration())).as("expiration is unchanged")
@@ -212,7 +209,7 @@ class QpidJmsTest {
         MessageProducer producer = session.createProducer(unbound);
         lab.channel().queueDelete(nowhere);
         producer.send(session.createTextMessage("m"));
-        JMSException problem = problems.poll(WAIT, TimeUnit.MILLISECONDS);
+        JMSException problem = problems.poll(TestDeadline.MILLIS, TimeUnit.MILLISECONDS);
         assertThat(problem).isNotNull();
         assertThat(causes(problem)).contains("312");
     }
@@ -220,7 +217,6 @@ class QpidJmsTest {
     /** RFC 7677. The client prefers SCRAM-SHA-256; this test allows no other mechanism. */
     @Test
     @DisabledOnRabbitMq("does not offer SCRAM")
-    @Timeout(20)
     void shouldLogInByScram(InteropFixture lab) throws Exception {
         Connection connection = QpidClient.openUrl(scramUrl(lab, lab.broker().password()));
         lab.closing(connection::close);

@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import com.rabbitmq.client.Channel;
 import io.sluicemq.interop.lab.InteropExtension;
 import io.sluicemq.interop.lab.InteropFixture;
+import io.sluicemq.testkit.TestDeadline;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -45,7 +46,7 @@ class ChannelPrefetchTest {
     }
 
     private Task next() throws InterruptedException {
-        return Objects.requireNonNull(tasks.poll(30, TimeUnit.SECONDS), "no delivery");
+        return Objects.requireNonNull(tasks.poll(TestDeadline.SECONDS, TimeUnit.SECONDS), "no delivery");
     }
 
     private Channel call(InteropFixture lab, String queue) throws Exception {

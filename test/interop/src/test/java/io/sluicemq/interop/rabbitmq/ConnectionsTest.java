@@ -16,6 +16,7 @@ import io.sluicemq.interop.lab.DisabledOnRabbitMq;
 import io.sluicemq.interop.lab.InteropExtension;
 import io.sluicemq.interop.lab.InteropFixture;
 import io.sluicemq.interop.lab.Spec;
+import io.sluicemq.testkit.TestDeadline;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
@@ -217,7 +218,7 @@ class ConnectionsTest {
         assertThatThrownBy(() -> lab.connect(factory -> {
             factory.setPassword("wrong");
             factory.setClientProperties(Map.of());
-            factory.setHandshakeTimeout(20_000);
+            factory.setHandshakeTimeout(TestDeadline.MILLIS);
         })).isInstanceOf(PossibleAuthenticationFailureException.class);
     }
 
@@ -361,7 +362,7 @@ class ConnectionsTest {
     @Test
     void shouldLetTheClientCloseTheSocket(InteropFixture lab) throws Exception {
         RawAmqp091Client raw = lab.raw();
-        raw.readTimeout(60_000);
+        raw.readTimeout(TestDeadline.MILLIS);
         long start = System.nanoTime();
         raw.send(0, new AMQP.Connection.Close.Builder().replyCode(AMQP.REPLY_SUCCESS).build());
         raw.expect(0, AMQP.Connection.CloseOk.class);

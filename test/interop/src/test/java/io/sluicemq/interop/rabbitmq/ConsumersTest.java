@@ -17,7 +17,6 @@ import io.sluicemq.interop.lab.DisabledOnRabbitMq;
 import io.sluicemq.interop.lab.InteropExtension;
 import io.sluicemq.interop.lab.InteropFixture;
 import io.sluicemq.interop.lab.Spec;
-import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -316,11 +315,11 @@ class ConsumersTest {
         DeliveryRecorder one = InteropFixture.consume(channel, queue, false);
         DeliveryRecorder two = InteropFixture.consume(channel, queue, false);
         lab.sendNumbers(queue, 1, 10);
-        await().atMost(Duration.ofSeconds(5)).untilAsserted(
+        await().untilAsserted(
                 () -> assertThat(List.of(one.size(), two.size())).isIn(List.of(1, 2), List.of(2, 1)));
         one.shouldHaveSize(3 - two.size());
         channel.basicAck(0, true);
-        await().atMost(Duration.ofSeconds(5)).until(() -> one.size() + two.size() == 6);
+        await().until(() -> one.size() + two.size() == 6);
         channel.exchangeDeclarePassive("amq.direct");
         assertThat(one.size() + two.size()).isEqualTo(6);
     }

@@ -15,7 +15,6 @@ import io.sluicemq.interop.lab.DeliveryRecorder;
 import io.sluicemq.interop.lab.InteropExtension;
 import io.sluicemq.interop.lab.InteropFixture;
 import io.sluicemq.interop.lab.Spec;
-import java.time.Duration;
 import java.util.Date;
 import java.util.List;
 import java.util.Map;
@@ -152,7 +151,7 @@ class DeadLettersTest {
     }
 
     private static void awaitDepth(InteropFixture lab, String queue, int depth) {
-        await().atMost(Duration.ofSeconds(5)).until(() -> lab.depth(queue) == depth);
+        await().until(() -> lab.depth(queue) == depth);
     }
 
     @Test

@@ -12,6 +12,7 @@ import io.sluicemq.interop.lab.InteropFixture;
 import io.sluicemq.metadata.config.LimitConfigKeys;
 import io.sluicemq.server.AddressOptions;
 import io.sluicemq.server.InternalBroker;
+import io.sluicemq.testkit.TestDeadline;
 import jakarta.jms.Session;
 import jakarta.jms.TransactionRolledBackException;
 import java.io.IOException;
@@ -132,7 +133,7 @@ class DeliveryArgumentsTest {
     void shouldRejectAtQpidLimitInsteadOfDroppingConfirmedMessages() throws Exception {
         channel.confirmSelect();
         declareWithMessage("q", Map.of("qpid.max_count", 1, "qpid.max_size", 0));
-        assertThat(channel.waitForConfirms(10_000)).isTrue();
+        assertThat(channel.waitForConfirms(TestDeadline.MILLIS)).isTrue();
         channel.basicPublish("", "q", null, new byte[2]);
         assertThat(channel.basicGet("q", true).getBody()).hasSize(1);
     }

@@ -16,6 +16,7 @@ import io.sluicemq.interop.lab.DeliveryRecorder;
 import io.sluicemq.interop.lab.InteropExtension;
 import io.sluicemq.interop.lab.InteropFixture;
 import io.sluicemq.interop.lab.Spec;
+import io.sluicemq.testkit.TestDeadline;
 import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.TimeUnit;
@@ -72,9 +73,9 @@ class DirectReplyToTest {
         BlockingQueue<Return> returns = new LinkedBlockingQueue<>();
         serving.getChannel().addReturnListener(returns::add);
         serving.getChannel().basicPublish("", address, true, null, bytes("too late"));
-        assertThat(returns.poll(5, TimeUnit.SECONDS)).isNotNull();
+        assertThat(returns.poll(TestDeadline.SECONDS, TimeUnit.SECONDS)).isNotNull();
         serving.getChannel().basicPublish("", REPLY_TO + ".forged", true, null, bytes("to nobody"));
-        assertThat(returns.poll(5, TimeUnit.SECONDS)).isNotNull();
+        assertThat(returns.poll(TestDeadline.SECONDS, TimeUnit.SECONDS)).isNotNull();
         assertThat(serving.getChannel().isOpen()).isTrue();
     }
 
@@ -123,7 +124,8 @@ class DirectReplyToTest {
                 tag -> {
                 });
         try (RpcClient client = new RpcClient(
-                new RpcClientParams().channel(lab.channel()).exchange("").routingKey(requests).timeout(5_000))) {
+                new RpcClientParams().channel(lab.channel()).exchange("").routingKey(requests)
+                        .timeout(TestDeadline.MILLIS))) {
             for (int i = 0; i < 200; i++) {
                 assertThat(client.stringCall(Integer.toString(i))).isEqualTo(Integer.toString(i));
             }

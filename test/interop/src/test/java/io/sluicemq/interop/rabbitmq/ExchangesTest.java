@@ -10,6 +10,7 @@ import io.sluicemq.interop.lab.AmqpCloseReason;
 import io.sluicemq.interop.lab.InteropExtension;
 import io.sluicemq.interop.lab.InteropFixture;
 import io.sluicemq.interop.lab.Spec;
+import io.sluicemq.testkit.TestDeadline;
 import java.util.Map;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -344,7 +345,7 @@ class ExchangesTest {
             throw new AssertionError("returned, though the alternate exchange has routed it");
         });
         channel.basicPublish(first, "unknown", true, null, InteropFixture.bytes("3"));
-        channel.waitForConfirmsOrDie(5_000);
+        channel.waitForConfirmsOrDie(TestDeadline.MILLIS);
         assertThat(lab.drain(lost)).containsExactly("3");
     }
 

@@ -15,7 +15,6 @@ import io.sluicemq.interop.lab.DisabledOnRabbitMq;
 import io.sluicemq.interop.lab.InteropExtension;
 import io.sluicemq.interop.lab.InteropFixture;
 import io.sluicemq.interop.lab.Spec;
-import java.time.Duration;
 import java.util.List;
 import java.util.Map;
 import org.junit.jupiter.api.Tag;
@@ -106,7 +105,7 @@ class ExpiryTest {
         lab.send(queue, expiration("50"), "dies");
         Channel holding = lab.channel();
         holding.basicGet(queue, false);
-        await().atMost(Duration.ofSeconds(5)).until(() -> lab.depth(queue) == 1);
+        await().until(() -> lab.depth(queue) == 1);
         holding.close();
         assertThat(lab.drain(queue)).containsExactly("held", "waits");
     }
@@ -120,7 +119,7 @@ class ExpiryTest {
         assertThat(mailbox.nextBody()).isEqualTo("now or never");
         String other = lab.queue();
         lab.send(other, expiration("0"), "never");
-        await().atMost(Duration.ofSeconds(5)).until(() -> lab.depth(other) == 0);
+        await().until(() -> lab.depth(other) == 0);
         assertThat(lab.drain(other)).isEmpty();
     }
 

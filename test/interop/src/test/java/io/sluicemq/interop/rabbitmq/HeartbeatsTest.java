@@ -11,15 +11,14 @@ import io.sluicemq.harness.RawAmqp091Client;
 import io.sluicemq.interop.lab.InteropExtension;
 import io.sluicemq.interop.lab.InteropFixture;
 import io.sluicemq.interop.lab.Spec;
+import io.sluicemq.testkit.ShortWait;
 import java.time.Duration;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
-import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.extension.ExtendWith;
 
 /** Heartbeats at the minimum interval of one second. */
 @ExtendWith(InteropExtension.class)
-@Timeout(60)
 @Tag("full")
 class HeartbeatsTest {
 
@@ -61,7 +60,7 @@ class HeartbeatsTest {
     void shouldKeepAnIdleConnectionOfTheClientAlive(InteropFixture lab) throws Exception {
         Connection connection = lab.connect(factory -> factory.setRequestedHeartbeat(1));
         Channel channel = connection.createChannel();
-        await().during(Duration.ofMillis(2_600)).atMost(Duration.ofSeconds(30)).until(connection::isOpen);
+        await().during(Duration.ofMillis(2_600)).until(connection::isOpen);
         channel.exchangeDeclarePassive("amq.direct");
     }
 
@@ -73,7 +72,7 @@ class HeartbeatsTest {
             raw.authenticate(lab.broker());
             raw.tuneAndOpen(lab.broker(), 10, 131_072, 1);
             raw.openChannel(1);
-            raw.readTimeout(50);
+            raw.readTimeout(ShortWait.millis(50));
             int heartbeats = 0;
             while (heartbeats < 2) {
                 for (int i = 0; i < 100; i++) {

@@ -15,6 +15,7 @@ import io.sluicemq.interop.lab.ConfirmRecorder;
 import io.sluicemq.interop.lab.InteropFixture;
 import io.sluicemq.interop.lab.Spec;
 import io.sluicemq.metadata.config.LimitConfigKeys;
+import io.sluicemq.testkit.TestDeadline;
 import java.time.Duration;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
@@ -46,12 +47,12 @@ class LimitsTest {
             for (int i = 0; i < 40; i++) {
                 channel.basicPublish("", queue, null, new byte[100_000]);
             }
-            assertThat(blocked.get(10, TimeUnit.SECONDS)).as("the reason").isNotBlank();
+            assertThat(blocked.get(TestDeadline.SECONDS, TimeUnit.SECONDS)).as("the reason").isNotBlank();
             assertThat(unblocked).isNotDone();
             // consuming and declaring are not blocked
             lab.connect().createChannel().queueDeclarePassive(queue);
             fault.clear();
-            unblocked.get(10, TimeUnit.SECONDS);
+            unblocked.get(TestDeadline.SECONDS, TimeUnit.SECONDS);
             assertThat(confirms.acked(40)).hasSize(40);
             lab.cleanUp();
         }
@@ -87,7 +88,7 @@ class LimitsTest {
             RawAmqp091Client[] peers = new RawAmqp091Client[2];
             for (int i = 0; i < peers.length; i++) {
                 peers[i] = lab.dial();
-                peers[i].readTimeout(60_000); // the second waits until the first counts as idle
+                peers[i].readTimeout(TestDeadline.MILLIS); // the second waits until the first counts as idle
                 peers[i].send(RawAmqp091Client.HEADER);
                 peers[i].expect(0, AMQP.Connection.Start.class);
             }
@@ -155,7 +156,8 @@ class LimitsTest {
         CompletableFuture<ShutdownSignalException> ended = new CompletableFuture<>();
         connection.addShutdownListener(ended::complete);
         broker.close();
-        AMQP.Connection.Close close = (AMQP.Connection.Close) ended.get(5, TimeUnit.SECONDS).getReason();
+        AMQP.Connection.Close close =
+                (AMQP.Connection.Close) ended.get(TestDeadline.SECONDS, TimeUnit.SECONDS).getReason();
         assertThat(close.getReplyCode()).isEqualTo(AMQP.CONNECTION_FORCED);
         assertThat(close.getReplyText()).startsWith("CONNECTION_FORCED - ");
         assertThatThrownBy(lab::connect).isInstanceOf(java.net.ConnectException.class);

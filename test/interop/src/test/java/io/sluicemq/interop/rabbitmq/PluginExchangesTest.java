@@ -12,6 +12,7 @@ import io.sluicemq.interop.lab.DisabledOnRabbitMq;
 import io.sluicemq.interop.lab.InteropExtension;
 import io.sluicemq.interop.lab.InteropFixture;
 import io.sluicemq.server.AddressOptions;
+import io.sluicemq.testkit.TestDeadline;
 import java.nio.charset.StandardCharsets;
 import java.util.HashMap;
 import java.util.List;
@@ -153,7 +154,7 @@ class PluginExchangesTest {
                 publisher.message(InteropFixture.bytes("due")).annotation("x-delay", 20L))) {
             CompletableFuture<Publisher.Status> status = new CompletableFuture<>();
             publisher.publish(message, context -> status.complete(context.status()));
-            assertThat(status.get(30, TimeUnit.SECONDS)).isEqualTo(Publisher.Status.ACCEPTED);
+            assertThat(status.get(TestDeadline.SECONDS, TimeUnit.SECONDS)).isEqualTo(Publisher.Status.ACCEPTED);
         }
 
         assertThat(lab.consume(queue).nextBody()).isEqualTo("due");
@@ -191,7 +192,7 @@ class PluginExchangesTest {
             remaining.countDown();
         }, _ -> {});
 
-        assertThat(remaining.await(60, TimeUnit.SECONDS)).as("all deliveries have arrived").isTrue();
+        assertThat(remaining.await(TestDeadline.SECONDS, TimeUnit.SECONDS)).as("all deliveries have arrived").isTrue();
         assertThat(attempts.values()).hasSameSizeAs(bodies).containsOnly(3);
     }
 

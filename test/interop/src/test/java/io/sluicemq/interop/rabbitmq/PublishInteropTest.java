@@ -16,6 +16,7 @@ import io.sluicemq.interop.lab.DeliveryRecorder;
 import io.sluicemq.interop.lab.InteropExtension;
 import io.sluicemq.interop.lab.InteropFixture;
 import io.sluicemq.interop.lab.Spec;
+import io.sluicemq.testkit.TestDeadline;
 import java.nio.charset.StandardCharsets;
 import java.util.Date;
 import java.util.List;
@@ -38,7 +39,7 @@ class PublishInteropTest {
     }
 
     private static Return next(BlockingQueue<Return> returns) throws InterruptedException {
-        Return next = returns.poll(5, TimeUnit.SECONDS);
+        Return next = returns.poll(TestDeadline.SECONDS, TimeUnit.SECONDS);
         assertThat(next).as("a return within 5 s").isNotNull();
         return next;
     }

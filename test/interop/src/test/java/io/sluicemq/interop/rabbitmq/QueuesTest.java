@@ -245,7 +245,7 @@ class QueuesTest {
         Connection owner = lab.connect();
         String queue = owner.createChannel().queueDeclare().getQueue();
         lab.dropSocket(owner);
-        await().atMost(Duration.ofSeconds(5)).until(() -> goneOrLocked(lab, queue));
+        await().until(() -> goneOrLocked(lab, queue));
     }
 
     private static boolean goneOrLocked(InteropFixture lab, String queue) throws Exception {
@@ -267,7 +267,7 @@ class QueuesTest {
         channel.basicCancel(one);
         assertThat(lab.queueExists(queue)).isTrue();
         other.close();
-        await().atMost(Duration.ofSeconds(5)).until(() -> !lab.queueExists(queue));
+        await().until(() -> !lab.queueExists(queue));
         String unused = lab.deleteAfterTest(lab.name("unused"));
         channel.queueDeclare(unused, false, false, true, null);
         channel.basicGet(unused, true);
@@ -286,13 +286,13 @@ class QueuesTest {
         channel.queueDeclare(idle, true, false, false, table("x-expires", 300));
         lab.send(idle, "is no use");
         // a declaration would itself count as use
-        await().during(Duration.ofMillis(600)).atMost(Duration.ofSeconds(30)).until(() -> channel.isOpen());
+        await().during(Duration.ofMillis(600)).until(() -> channel.isOpen());
         assertThat(lab.queueExists(idle)).isFalse();
         assertThat(lab.queueExists(consumed)).isTrue();
         channel.basicCancel(tag);
         String watched = lab.name("watched");
         channel.queueDeclare(watched, true, false, false, table("x-expires", 400));
-        await().pollInterval(Duration.ofMillis(50)).during(Duration.ofMillis(800)).atMost(Duration.ofSeconds(30))
+        await().pollInterval(Duration.ofMillis(50)).during(Duration.ofMillis(800))
                 .until(() -> channel.basicGet(watched, true) == null);
         assertThat(lab.queueExists(watched)).as("each get resets the expiry").isTrue();
         channel.queueDelete(watched);

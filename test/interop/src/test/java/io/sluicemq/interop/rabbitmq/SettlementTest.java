@@ -15,7 +15,6 @@ import io.sluicemq.interop.lab.DisabledOnRabbitMq;
 import io.sluicemq.interop.lab.InteropExtension;
 import io.sluicemq.interop.lab.InteropFixture;
 import io.sluicemq.interop.lab.Spec;
-import java.time.Duration;
 import java.util.List;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -169,7 +168,7 @@ class SettlementTest {
         Channel channel = connection.createChannel();
         InteropFixture.consume(channel, queue, false).next(100);
         lab.dropSocket(connection);
-        await().atMost(Duration.ofSeconds(5)).until(() -> lab.depth(queue) == 100);
+        await().until(() -> lab.depth(queue) == 100);
         assertThat(lab.drain(queue)).containsExactly(numbers(1, 100));
     }
 

@@ -59,7 +59,7 @@ class ConsumerRegressionTest {
                 raw.close();
             }
         }
-        await().atMost(Duration.ofSeconds(5)).untilAsserted(
+        await().untilAsserted(
                 () -> assertThat(lab.depth(queue)).as("seed %s", seed).isEqualTo(1));
         List<GetResponse> left = lab.take(queue);
         assertThat(left).as("seed %s", seed).hasSize(1);
@@ -78,7 +78,7 @@ class ConsumerRegressionTest {
         DeliveryRecorder twos = InteropFixture.consume(channel, two, false);
         lab.sendNumbers(one, 1, 100);
         lab.sendNumbers(two, 1, 100);
-        await().atMost(Duration.ofSeconds(5)).until(() -> ones.size() + twos.size() == 10);
+        await().until(() -> ones.size() + twos.size() == 10);
         List<Long> held = new ArrayList<>();
         channel.basicQos(2, true);
         take(ones, twos, held);
@@ -89,7 +89,7 @@ class ConsumerRegressionTest {
         }
         for (int i = 0; i < 190; i++) {
             channel.basicAck(held.removeFirst(), false);
-            await().pollInterval(Duration.ofMillis(1)).atMost(Duration.ofSeconds(5))
+            await().pollInterval(Duration.ofMillis(1))
                     .until(() -> ones.size() + twos.size() > 0);
             take(ones, twos, held);
             assertThat(held).hasSizeLessThanOrEqualTo(2);
@@ -128,7 +128,7 @@ class ConsumerRegressionTest {
             }
             channel.basicReject(delivery.getEnvelope().getDeliveryTag(), true);
         }
-        await().atMost(Duration.ofSeconds(5)).until(() -> lab.depth(dead) == 1);
+        await().until(() -> lab.depth(dead) == 1);
         assertThat(lab.depth(queue)).isZero();
     }
 
@@ -174,7 +174,7 @@ class ConsumerRegressionTest {
 
     /** Declares an exclusive queue as soon as another connection has lost it. */
     private static Channel declareWhenFree(Connection connection, String queue) {
-        return await().pollDelay(Duration.ZERO).pollInterval(Duration.ofMillis(1)).atMost(Duration.ofSeconds(5))
+        return await().pollDelay(Duration.ZERO).pollInterval(Duration.ofMillis(1))
                 .until(() -> {
                     Channel channel = connection.createChannel();
                     try {
@@ -201,7 +201,7 @@ class ConsumerRegressionTest {
             mailboxes.add(InteropFixture.consume(channel, queue, false));
         }
         lab.send(queue, "m");
-        await().atMost(Duration.ofSeconds(5)).until(() -> mailboxes.get(0).size() + mailboxes.get(1).size() == 1);
+        await().until(() -> mailboxes.get(0).size() + mailboxes.get(1).size() == 1);
         DeliveryRecorder refusing = mailboxes.get(0).size() == 1 ? mailboxes.get(0) : mailboxes.get(1);
         DeliveryRecorder accepting = mailboxes.get(0).size() == 1 ? mailboxes.get(1) : mailboxes.get(0);
 

@@ -25,6 +25,7 @@ import io.sluicemq.interop.lab.Spec;
 import io.sluicemq.metadata.config.LimitConfigKeys;
 import io.sluicemq.metadata.config.StorageConfigKeys;
 import io.sluicemq.server.AddressOptions;
+import io.sluicemq.testkit.TestDeadline;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
@@ -89,7 +90,7 @@ class FlowControlRegressionTest {
                 producers.add(new BlockedProducer(lab, lab.queue(), mode));
             }
             for (BlockedProducer producer : producers) {
-                producer.shouldResume(Duration.ofSeconds(5));
+                producer.shouldResume();
             }
 
             // Leaves half of the free-space limit, however much the producers have written by now.
@@ -97,13 +98,14 @@ class FlowControlRegressionTest {
             Path filler = Files.write(disk.resolve("filler"), new byte[fillerBytes]);
 
             for (BlockedProducer producer : producers) {
-                assertThat(producer.notifications.poll(5, TimeUnit.SECONDS)).as("%s is notified", producer.mode)
+                assertThat(producer.notifications.poll(TestDeadline.SECONDS, TimeUnit.SECONDS))
+                        .as("%s is notified", producer.mode)
                         .contains("disk");
             }
             Files.delete(filler);
             for (BlockedProducer producer : producers) {
-                assertThat(producer.notifications.poll(5, TimeUnit.SECONDS)).isEqualTo("unblocked");
-                producer.shouldResume(Duration.ofSeconds(5));
+                assertThat(producer.notifications.poll(TestDeadline.SECONDS, TimeUnit.SECONDS)).isEqualTo("unblocked");
+                producer.shouldResume();
             }
             for (BlockedProducer producer : producers) {
                 producer.end();
@@ -157,15 +159,15 @@ class FlowControlRegressionTest {
             }
         }
 
-        void shouldResume(Duration limit) {
+        void shouldResume() {
             int before = answered;
-            org.awaitility.Awaitility.await(mode + " goes on").atMost(limit).pollInterval(Duration.ofMillis(5))
+            org.awaitility.Awaitility.await(mode + " goes on").pollInterval(Duration.ofMillis(5))
                     .until(() -> answered > before + 1);
         }
 
         void end() throws InterruptedException {
             ending = true;
-            thread.join(Duration.ofSeconds(10));
+            thread.join(TestDeadline.DURATION);
             assertThat(failure).isNull();
         }
     }
@@ -261,7 +263,7 @@ class FlowControlRegressionTest {
         DeliveryRecorder mailbox = InteropFixture.consume(lab.channel(), queue, true);
 
         for (Channel channel : others) {
-            assertThat(channel.waitForConfirms(5_000)).isTrue();
+            assertThat(channel.waitForConfirms(TestDeadline.MILLIS)).isTrue();
         }
         assertThat(mailbox.bodies(limit + 1 + connections))
                 .startsWith(Collections.nCopies(limit, "old").toArray(String[]::new))
@@ -297,7 +299,7 @@ class FlowControlRegressionTest {
             }
             BackgroundPublisher sender = BackgroundPublisher.start(connection.createChannel(), "full", Mode.CONFIRMED,
                     MessageProperties.MINIMAL_BASIC, messages, 4_096);
-            String reason = notifications.poll(10, TimeUnit.SECONDS);
+            String reason = notifications.poll(TestDeadline.SECONDS, TimeUnit.SECONDS);
             assertThat(reason).contains(memory ? "memory" : "full").isNotEqualTo("unblocked");
             assertThat(notifications).isEmpty();
 
@@ -311,7 +313,7 @@ class FlowControlRegressionTest {
                 consuming.basicAck(delivery.getEnvelope().getDeliveryTag(), false);
             }
             sender.shouldFinish();
-            assertThat(notifications.poll(5, TimeUnit.SECONDS)).isEqualTo("unblocked");
+            assertThat(notifications.poll(TestDeadline.SECONDS, TimeUnit.SECONDS)).isEqualTo("unblocked");
             lab.cleanUp();
         }
     }

@@ -16,6 +16,7 @@ import io.sluicemq.interop.lab.DisabledOnRabbitMq;
 import io.sluicemq.interop.lab.InteropExtension;
 import io.sluicemq.interop.lab.InteropFixture;
 import io.sluicemq.interop.lab.Spec;
+import io.sluicemq.testkit.TestDeadline;
 import jakarta.jms.JMSContext;
 import jakarta.jms.JMSProducer;
 import java.util.HashMap;
@@ -94,7 +95,7 @@ class FramingRegressionTest {
             channel.basicPublish("", queue, new BasicProperties.Builder().headers(headers).build(), bytes("large"));
         }
         channel.basicPublish("", queue, null, bytes("last"));
-        channel.waitForConfirmsOrDie(5_000);
+        channel.waitForConfirmsOrDie(TestDeadline.MILLIS);
         try (RawAmqp091Client raw = lab.raw(1, 4096)) {
             raw.openChannel(1);
             raw.send(1, new AMQP.Basic.Consume.Builder().queue(queue).noAck(false).build());
@@ -122,7 +123,7 @@ class FramingRegressionTest {
         CompletableFuture<byte[]> consumed = new CompletableFuture<>();
         small.basicConsume(queue, autoAck, (tag, delivery) -> consumed.complete(delivery.getBody()), tag -> {});
         lab.send(queue, "second");
-        assertThat(consumed.get(30, TimeUnit.SECONDS)).asString().isEqualTo("second");
+        assertThat(consumed.get(TestDeadline.SECONDS, TimeUnit.SECONDS)).asString().isEqualTo("second");
 
         assertThat(lab.take(queue)).singleElement().satisfies(kept -> {
             assertThat(kept.getBody()).asString().isEqualTo("large");

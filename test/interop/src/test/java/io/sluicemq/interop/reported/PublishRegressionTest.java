@@ -17,8 +17,8 @@ import io.sluicemq.interop.lab.DisabledOnRabbitMq;
 import io.sluicemq.interop.lab.InteropExtension;
 import io.sluicemq.interop.lab.InteropFixture;
 import io.sluicemq.interop.lab.Spec;
+import io.sluicemq.testkit.TestDeadline;
 import java.math.BigDecimal;
-import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.Collections;
@@ -124,7 +124,7 @@ class PublishRegressionTest {
                 table("x-max-length", 1_000, "x-dead-letter-exchange", "", "x-dead-letter-routing-key", dead));
         lab.sendNumbers(queue, 1, 1_000);
         lab.sendNumbers(queue, 1_001, 1_990);
-        await().atMost(Duration.ofSeconds(5)).until(() -> lab.depth(dead) == 990);
+        await().until(() -> lab.depth(dead) == 990);
         assertThat(lab.drain(dead)).containsExactly(numbers(1, 990));
         assertThat(lab.drain(queue)).containsExactly(numbers(991, 1_990));
     }
@@ -196,7 +196,7 @@ class PublishRegressionTest {
         for (int tag = 1; tag <= 200; tag++) {
             channel.basicPublish("", tag % 2 == 1 ? queue : nowhere, true, null, bytes(Integer.toString(tag)));
         }
-        channel.waitForConfirmsOrDie(5_000);
+        channel.waitForConfirmsOrDie(TestDeadline.MILLIS);
         boolean[] acked = new boolean[201];
         boolean[] returned = new boolean[201];
         for (String event : events) {

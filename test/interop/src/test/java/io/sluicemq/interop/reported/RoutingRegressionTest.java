@@ -17,6 +17,7 @@ import io.sluicemq.interop.lab.DisabledOnRabbitMq;
 import io.sluicemq.interop.lab.InteropExtension;
 import io.sluicemq.interop.lab.InteropFixture;
 import io.sluicemq.interop.lab.Spec;
+import io.sluicemq.testkit.TestDeadline;
 import java.nio.charset.StandardCharsets;
 import java.util.List;
 import java.util.Map;
@@ -109,7 +110,7 @@ class RoutingRegressionTest {
         BlockingQueue<Return> returns = new LinkedBlockingQueue<>();
         channel.addReturnListener(returns::add);
         channel.basicPublish(exchange, key, true, null, bytes("m"));
-        Return returned = returns.poll(5, TimeUnit.SECONDS);
+        Return returned = returns.poll(TestDeadline.SECONDS, TimeUnit.SECONDS);
         assertThat(returned).isNotNull();
         assertThat(returned.getExchange()).isEqualTo(exchange);
         assertThat(returned.getRoutingKey()).isEqualTo(key);

@@ -14,6 +14,7 @@ import io.sluicemq.interop.lab.BugReport;
 import io.sluicemq.interop.lab.DeliveryRecorder;
 import io.sluicemq.interop.lab.InteropFixture;
 import io.sluicemq.interop.lab.Spec;
+import io.sluicemq.testkit.TestDeadline;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
@@ -36,7 +37,6 @@ class StorageRegressionTest {
 
     private static final int SEGMENT_BYTES = 1 << 20;
     private static final int SEAL_BYTES = 24;
-    private static final int CONFIRM_MILLIS = 30_000;
     private static final BasicProperties PERSISTENT = new BasicProperties.Builder().deliveryMode(2).build();
 
     @TempDir
@@ -75,7 +75,7 @@ class StorageRegressionTest {
         for (int i = from; i < to; i++) {
             channel.basicPublish(exchange, key, PERSISTENT, body(i, bytes));
         }
-        channel.waitForConfirmsOrDie(CONFIRM_MILLIS);
+        channel.waitForConfirmsOrDie(TestDeadline.MILLIS);
     }
 
     /** Consumes numbered messages and checks their order. */
@@ -122,7 +122,7 @@ class StorageRegressionTest {
             take(lab, "two", 0, 8_000);
 
             // The space must be reclaimed without further client activity.
-            await().atMost(Duration.ofSeconds(20)).until(() -> segments().size() < 4);
+            await().until(() -> segments().size() < 4);
             assertReaches(() -> broker.counters().messageBytes(), 0);
             channel.queueDelete("one");
             channel.queueDelete("two");
@@ -215,7 +215,7 @@ class StorageRegressionTest {
     /** Returns the end of a segment's data once it has been stable for longer than the idle marker's delay. */
     private static int settledEnd(Path file) {
         int[] last = {-1};
-        await().pollInterval(Duration.ofMillis(150)).atMost(Duration.ofSeconds(10)).until(() -> {
+        await().pollInterval(Duration.ofMillis(150)).until(() -> {
             int end = end(Files.readAllBytes(file));
             boolean settled = end == last[0];
             last[0] = end;
@@ -242,7 +242,7 @@ class StorageRegressionTest {
             channel.queueDeclare("orders", true, false, false, table("x-max-length", 10));
             channel.basicPublish("", "orders", PERSISTENT.builder().headers(headers).build(),
                     InteropFixture.bytes("m"));
-            channel.waitForConfirmsOrDie(CONFIRM_MILLIS);
+            channel.waitForConfirmsOrDie(TestDeadline.MILLIS);
         }
         try (EmbeddedBroker broker = start("10MiB")) {
             InteropFixture lab = InteropFixture.at(broker);

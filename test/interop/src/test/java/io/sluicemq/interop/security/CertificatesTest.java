@@ -16,7 +16,6 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
 import java.security.cert.X509Certificate;
-import java.time.Duration;
 import javax.net.ssl.SSLContext;
 import javax.net.ssl.SSLSocket;
 import org.awaitility.Awaitility;
@@ -96,7 +95,7 @@ class CertificatesTest {
     private static void assertRefused(ConnectionFactory client, String reason) {
         try (var log = new LogCapture()) {
             assertThatThrownBy(client::newConnection).isInstanceOf(IOException.class);
-            Awaitility.await().atMost(Duration.ofSeconds(10)).untilAsserted(() -> assertThat(log.atLeast(Level.WARN))
+            Awaitility.await().untilAsserted(() -> assertThat(log.atLeast(Level.WARN))
                     .anySatisfy(line -> {
                         assertThat(line.getLoggerName()).isEqualTo("audit");
                         assertThat(line.getFormattedMessage()).contains("TLS handshake failed: " + reason);

@@ -3,6 +3,8 @@ package io.sluicemq.interop.security;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.sluicemq.testkit.ShortWait;
+import io.sluicemq.testkit.TestDeadline;
 import jakarta.jms.CompletionListener;
 import jakarta.jms.Connection;
 import jakarta.jms.JMSException;
@@ -18,7 +20,6 @@ import jakarta.jms.Topic;
 import jakarta.jms.TransactionRolledBackException;
 import java.net.URI;
 import java.nio.file.Path;
-import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.LinkedBlockingQueue;
@@ -94,7 +95,7 @@ class JmsPermissionsTest {
                 .isInstanceOf(JMSSecurityException.class);
         broker.grant("", "q", "q");
         session.createProducer(queue).send(session.createMessage());
-        assertThat(session.createConsumer(queue).receive(10_000)).isNotNull();
+        assertThat(session.createConsumer(queue).receive(TestDeadline.MILLIS)).isNotNull();
     }
 
     @Test
@@ -119,7 +120,7 @@ class JmsPermissionsTest {
         broker.grant("", "other", "q");
         assertThatThrownBy(() -> relay.send(queue, session.createMessage())).isInstanceOf(JMSSecurityException.class);
         relay.send(session.createQueue("other"), session.createMessage());
-        session.createConsumer(queue).receive(10_000);
+        session.createConsumer(queue).receive(TestDeadline.MILLIS);
     }
 
     @Test
@@ -130,7 +131,7 @@ class JmsPermissionsTest {
         assertThatThrownBy(() -> producer.send(session.createMessage())).isInstanceOf(JMSSecurityException.class);
         broker.grant("", "q", "q");
         producer.send(session.createMessage());
-        session.createConsumer(queue).receive(10_000);
+        session.createConsumer(queue).receive(TestDeadline.MILLIS);
     }
 
     /** This client does not wait for the outcomes of transacted sends. */
@@ -161,7 +162,7 @@ class JmsPermissionsTest {
         }
         assertThatThrownBy(transacted::commit).isInstanceOf(TransactionRolledBackException.class)
                 .hasMessageContaining("write access to queue 'q' in vhost '/' refused for user 'ann'");
-        assertThat(problems.poll(10, TimeUnit.SECONDS)).isInstanceOf(JMSSecurityException.class);
+        assertThat(problems.poll(TestDeadline.SECONDS, TimeUnit.SECONDS)).isInstanceOf(JMSSecurityException.class);
         assertThat(session.createConsumer(queue).receiveNoWait()).isNull();
         MessageConsumer ofOther = session.createConsumer(other);
         assertThat(ofOther.receiveNoWait()).isNull();
@@ -169,7 +170,7 @@ class JmsPermissionsTest {
         transacted.rollback();
         producer.send(other, transacted.createMessage());
         transacted.commit();
-        assertThat(ofOther.receive(10_000)).isNotNull();
+        assertThat(ofOther.receive(TestDeadline.MILLIS)).isNotNull();
         assertThat(((JmsConnection) ann).isConnected()).isTrue();
     }
 
@@ -185,7 +186,7 @@ class JmsPermissionsTest {
         MessageConsumer durable = session.createDurableSubscriber(topic, "durable");
         session.createProducer(topic).send(session.createMessage());
         for (MessageConsumer each : List.of(plain, shared, durable)) {
-            assertThat(each.receive(10_000)).isNotNull();
+            assertThat(each.receive(TestDeadline.MILLIS)).isNotNull();
         }
         durable.close();
         session.unsubscribe("durable");
@@ -201,9 +202,9 @@ class JmsPermissionsTest {
         others.createProducer(null).send(replies, others.createMessage());
         others.createProducer(null).send(topic, others.createMessage());
         session.createProducer(null).send(replies, session.createMessage());
-        assertThat(consumer.receive(10_000)).isNotNull();
-        assertThat(consumer.receive(10_000)).isNotNull();
-        assertThat(subscriber.receive(10_000)).isNotNull();
+        assertThat(consumer.receive(TestDeadline.MILLIS)).isNotNull();
+        assertThat(consumer.receive(TestDeadline.MILLIS)).isNotNull();
+        assertThat(subscriber.receive(TestDeadline.MILLIS)).isNotNull();
         consumer.close();
         subscriber.close();
         replies.delete();
@@ -217,14 +218,14 @@ class JmsPermissionsTest {
         ((JmsConnection) ann).addConnectionListener(new ConsumerCloseListener(ended));
         MessageConsumer consumer = session.createConsumer(queue);
         broker.grant("", "", "");
-        assertThat(ended.poll(5, TimeUnit.SECONDS)).contains("read access to queue 'q'");
-        assertThatThrownBy(() -> consumer.receive(10)).isInstanceOf(JMSException.class);
+        assertThat(ended.poll(TestDeadline.SECONDS, TimeUnit.SECONDS)).contains("read access to queue 'q'");
+        assertThatThrownBy(() -> consumer.receive(ShortWait.millis(10))).isInstanceOf(JMSException.class);
     }
 
     @Test
     void shouldCloseConnectionsWhenAccessIsRevoked() {
         broker.users().revoke(SecuredBroker.ANN, "/", "the test");
-        Awaitility.await().atMost(Duration.ofSeconds(5)).until(() -> !((JmsConnection) ann).isConnected());
+        Awaitility.await().until(() -> !((JmsConnection) ann).isConnected());
     }
 
     // ---- authentication

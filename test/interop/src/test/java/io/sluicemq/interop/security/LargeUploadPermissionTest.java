@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.sluicemq.harness.CoreClient;
 import io.sluicemq.harness.RawMqttClient;
+import io.sluicemq.testkit.TestDeadline;
 import jakarta.jms.BytesMessage;
 import jakarta.jms.Connection;
 import jakarta.jms.JMSException;
@@ -12,18 +13,15 @@ import jakarta.jms.JMSSecurityException;
 import jakarta.jms.MessageProducer;
 import jakarta.jms.Session;
 import java.nio.file.Path;
-import java.time.Duration;
 import java.util.Map;
 import org.apache.activemq.ActiveMQConnectionFactory;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
-import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
 @Tag("full")
-@Timeout(60)
 class LargeUploadPermissionTest {
 
     private static final String SMALL_JOURNAL = "storage: {segment-size: 1MiB, max-size: 6MiB}";
@@ -59,7 +57,7 @@ class LargeUploadPermissionTest {
     @ValueSource(ints = {0, 1, 2})
     void shouldDenyALargeMqttPublishWithoutStoringItsPayload(int qos, @TempDir Path directory) throws Exception {
         try (SecuredBroker secured = new SecuredBroker(directory, SMALL_JOURNAL);
-                RawMqttClient client = new RawMqttClient(secured.broker.amqpPort(), 5, Duration.ofSeconds(30))) {
+                RawMqttClient client = new RawMqttClient(secured.broker.amqpPort(), 5, TestDeadline.DURATION)) {
             secured.grant("", "other", "");
             client.connect("c", true, "", null, SecuredBroker.ANN, SecuredBroker.PASSWORD);
 

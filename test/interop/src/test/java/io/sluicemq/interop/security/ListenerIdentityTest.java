@@ -7,6 +7,7 @@ import com.rabbitmq.client.AuthenticationFailureException;
 import com.rabbitmq.client.Connection;
 import com.rabbitmq.client.ConnectionFactory;
 import io.sluicemq.server.InternalBroker;
+import io.sluicemq.testkit.TestDeadline;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.Socket;
@@ -59,7 +60,7 @@ class ListenerIdentityTest {
         factory.setPort(broker.port(listener));
         factory.setUsername(user);
         factory.setPassword(password);
-        factory.setHandshakeTimeout(60_000);
+        factory.setHandshakeTimeout(TestDeadline.MILLIS);
         factory.setAutomaticRecoveryEnabled(false);
         factory.setSocketFactory(new HeaderSocketFactory(header));
         return factory.newConnection();

@@ -13,6 +13,7 @@ import com.rabbitmq.client.CancelCallback;
 import com.rabbitmq.client.Channel;
 import io.sluicemq.api.users.PermissionPatterns;
 import io.sluicemq.interop.qpid.QpidClient;
+import io.sluicemq.testkit.TestDeadline;
 import jakarta.jms.Connection;
 import jakarta.jms.ConnectionFactory;
 import jakarta.jms.JMSException;
@@ -22,7 +23,6 @@ import jakarta.jms.MessageConsumer;
 import jakarta.jms.Session;
 import java.net.Socket;
 import java.nio.file.Path;
-import java.time.Duration;
 import java.util.ArrayDeque;
 import java.util.Deque;
 import java.util.List;
@@ -254,7 +254,7 @@ class OwnershipTest {
 
         owner.createProducer(owner.createTopic("jobs")).send(owner.createMessage());
 
-        assertThat(second.receive(10_000)).isNotNull();
+        assertThat(second.receive(TestDeadline.MILLIS)).isNotNull();
         second.close();
     }
 
@@ -369,7 +369,7 @@ class OwnershipTest {
                 new AMQP.BasicProperties.Builder().headers(Map.of("_AMQ_VALIDATED_USER", BOSS)).build(), new byte[0]);
 
         for (int i = 0; i < 3; i++) {
-            assertThat(consumer.receive(10_000).getStringProperty("JMSXUserID")).isNull();
+            assertThat(consumer.receive(TestDeadline.MILLIS).getStringProperty("JMSXUserID")).isNull();
         }
     }
 
@@ -388,7 +388,7 @@ class OwnershipTest {
 
         session.createProducer(queue).send(session.createTextMessage("anonymous"));
 
-        assertThat(consumer.receive(10_000).getStringProperty("JMSXUserID")).isNullOrEmpty();
+        assertThat(consumer.receive(TestDeadline.MILLIS).getStringProperty("JMSXUserID")).isNullOrEmpty();
     }
 
     @Test
@@ -402,7 +402,7 @@ class OwnershipTest {
 
         boss.createProducer(boss.createTopic(device)).send(boss.createTextMessage("unlock"));
 
-        assertThat(all.receive(10_000).getBody(String.class)).isEqualTo("unlock");
+        assertThat(all.receive(TestDeadline.MILLIS).getBody(String.class)).isEqualTo("unlock");
         assertThat(ann.queueQuery(SimpleString.of("spy")).getMessageCount()).isZero();
     }
 
@@ -430,10 +430,10 @@ class OwnershipTest {
         request.setJMSReplyTo(replyTo);
         boss.createProducer(boss.createQueue("requests")).send(request);
 
-        Message received = ann.createConsumer(ann.createQueue("requests")).receive(10_000);
+        Message received = ann.createConsumer(ann.createQueue("requests")).receive(TestDeadline.MILLIS);
         ann.createProducer(received.getJMSReplyTo()).send(ann.createTextMessage("reply"));
 
-        assertThat(replies.receive(10_000).getBody(String.class)).isEqualTo("reply");
+        assertThat(replies.receive(TestDeadline.MILLIS).getBody(String.class)).isEqualTo("reply");
     }
 
     @Test
@@ -469,7 +469,7 @@ class OwnershipTest {
 
         broker.grant("", "", "");
 
-        assertThat(cancelled).succeedsWithin(Duration.ofSeconds(10));
+        assertThat(cancelled).succeedsWithin(TestDeadline.DURATION);
     }
 
     @Test
@@ -538,7 +538,7 @@ class OwnershipTest {
         boss.createProducer(boss.createTopic("bait")).send(boss.createTextMessage("forged"));
         boss.createProducer(boss.createQueue(name)).send(boss.createTextMessage("genuine"));
 
-        assertThat(consumer.receive(10_000).getBody(String.class)).isEqualTo("genuine");
+        assertThat(consumer.receive(TestDeadline.MILLIS).getBody(String.class)).isEqualTo("genuine");
     }
 
     @Test
@@ -628,7 +628,7 @@ class OwnershipTest {
     /** Sends one frame as ann, and returns the broker's next frame. */
     private static String stomp(String frame) throws Exception {
         try (Socket socket = new Socket("127.0.0.1", broker.broker.amqpPort())) {
-            socket.setSoTimeout(30_000);
+            socket.setSoTimeout(TestDeadline.MILLIS);
             socket.getOutputStream().write("CONNECT\naccept-version:1.2\nlogin:ann\npasscode:%s\n\n\0%s\n\n\0"
                     .formatted(PASSWORD, frame).getBytes(UTF_8));
             Scanner frames = new Scanner(socket.getInputStream(), UTF_8).useDelimiter("\0");

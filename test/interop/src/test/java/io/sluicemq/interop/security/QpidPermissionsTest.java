@@ -3,6 +3,7 @@ package io.sluicemq.interop.security;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.sluicemq.testkit.TestDeadline;
 import java.nio.file.Path;
 import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.LinkedBlockingQueue;
@@ -50,7 +51,8 @@ class QpidPermissionsTest {
             Session session = connection.createSession(false, Session.AUTO_ACKNOWLEDGE);
             var producer = session.createProducer(session.createQueue("ADDR:q"));
             producer.send(session.createMessage());
-            assertThat(problems.poll(10, TimeUnit.SECONDS)).hasStackTraceContaining("write access to");
+            assertThat(problems.poll(TestDeadline.SECONDS, TimeUnit.SECONDS))
+                    .hasStackTraceContaining("write access to");
         } catch (JMSException e) {
             assertThat(e).hasStackTraceContaining("write access to");
         } finally {

@@ -9,9 +9,9 @@ import com.rabbitmq.client.AuthenticationFailureException;
 import com.rabbitmq.client.Channel;
 import com.rabbitmq.client.Connection;
 import com.rabbitmq.client.ShutdownSignalException;
+import io.sluicemq.testkit.TestDeadline;
 import java.io.IOException;
 import java.nio.file.Path;
-import java.time.Duration;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.BlockingQueue;
@@ -144,7 +144,7 @@ class RabbitPermissionsTest {
             properties.headers(Map.of("CC", List.of(copies)));
         }
         channel.basicPublish(exchange, key, properties.build(), new byte[1]);
-        channel.waitForConfirmsOrDie(10_000);
+        channel.waitForConfirmsOrDie(TestDeadline.MILLIS);
     }
 
     @ParameterizedTest(name = "{0}")
@@ -203,9 +203,9 @@ class RabbitPermissionsTest {
             channel.basicConsume(own, true, (tag, reply) -> answers.add("queue"), tag -> {});
             channel.basicPublish(
                     "", "q", new AMQP.BasicProperties.Builder().replyTo("amq.rabbitmq.reply-to").build(), new byte[0]);
-            assertThat(answers.poll(10, TimeUnit.SECONDS)).isEqualTo("direct");
+            assertThat(answers.poll(TestDeadline.SECONDS, TimeUnit.SECONDS)).isEqualTo("direct");
             channel.basicPublish("", "q", new AMQP.BasicProperties.Builder().replyTo(own).build(), new byte[0]);
-            assertThat(answers.poll(10, TimeUnit.SECONDS)).isEqualTo("queue");
+            assertThat(answers.poll(TestDeadline.SECONDS, TimeUnit.SECONDS)).isEqualTo("queue");
         }
     }
 
@@ -215,7 +215,7 @@ class RabbitPermissionsTest {
         BlockingQueue<String> cancelled = new LinkedBlockingQueue<>();
         channel.basicConsume("q", true, (tag, message) -> {}, cancelled::add);
         broker.grant("", "", "");
-        assertThat(cancelled.poll(1, TimeUnit.SECONDS)).isNotNull();
+        assertThat(cancelled.poll(TestDeadline.SECONDS, TimeUnit.SECONDS)).isNotNull();
         assertThat(channel.isOpen()).isTrue();
     }
 
@@ -230,7 +230,7 @@ class RabbitPermissionsTest {
     @Test
     void shouldCloseConnectionsWhenAccessIsRevoked() throws Exception {
         broker.users().revoke(SecuredBroker.ANN, "/", "the test");
-        Awaitility.await().atMost(Duration.ofSeconds(5)).until(() -> !ann.isOpen());
+        Awaitility.await().until(() -> !ann.isOpen());
         assertThat(ann.getCloseReason().getMessage()).contains("access to vhost '/' refused for user 'ann'");
     }
 

@@ -8,6 +8,7 @@ import io.sluicemq.api.users.UserDirectory;
 import io.sluicemq.interop.qpid.QpidClient;
 import io.sluicemq.security.HashedPassword;
 import io.sluicemq.server.InternalBroker;
+import io.sluicemq.testkit.TestDeadline;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.Files;
@@ -84,7 +85,7 @@ final class SecuredBroker implements AutoCloseable {
         factory.setUsername(user);
         factory.setPassword(password);
         // The client allows half of this per step, and password hashing is slow on a busy machine.
-        factory.setHandshakeTimeout(30_000);
+        factory.setHandshakeTimeout(TestDeadline.MILLIS);
         factory.setAutomaticRecoveryEnabled(false);
         return factory;
     }

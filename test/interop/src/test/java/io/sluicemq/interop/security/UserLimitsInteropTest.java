@@ -11,6 +11,7 @@ import io.sluicemq.api.users.UserChange;
 import io.sluicemq.api.users.UserLimit;
 import io.sluicemq.base.Quota;
 import io.sluicemq.server.InternalBroker;
+import io.sluicemq.testkit.TestDeadline;
 import jakarta.jms.BytesMessage;
 import jakarta.jms.JMSException;
 import jakarta.jms.MessageConsumer;
@@ -21,7 +22,6 @@ import jakarta.jms.TransactionRolledBackException;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.time.Duration;
 import java.util.Map;
 import java.util.concurrent.TimeUnit;
 import org.apache.qpid.protonj2.client.Client;
@@ -69,7 +69,7 @@ class UserLimitsInteropTest {
     }
 
     private static void awaitNone() {
-        Awaitility.await().atMost(Duration.ofSeconds(10)).until(() -> broker.broker.counters().connections() == 0);
+        Awaitility.await().until(() -> broker.broker.counters().connections() == 0);
     }
 
     @Test
@@ -117,15 +117,15 @@ class UserLimitsInteropTest {
             Channel channel = connection.createChannel();
             channel.confirmSelect();
             channel.basicPublish("", "nobody's", null, new byte[1_000]);
-            channel.waitForConfirmsOrDie(10_000);
+            channel.waitForConfirmsOrDie(TestDeadline.MILLIS);
             channel.basicPublish("", "nobody's", null, new byte[1_001]);
-            assertThatThrownBy(() -> channel.waitForConfirmsOrDie(10_000)).hasStackTraceContaining(
+            assertThatThrownBy(() -> channel.waitForConfirmsOrDie(TestDeadline.MILLIS)).hasStackTraceContaining(
                     "message size 1001 is larger than configured max size 1000");
             Channel another = connection.createChannel();
             another.confirmSelect();
             limit(UserLimit.MESSAGE_BYTES, 2_000);
             another.basicPublish("", "nobody's", null, new byte[1_001]);
-            another.waitForConfirmsOrDie(10_000);
+            another.waitForConfirmsOrDie(TestDeadline.MILLIS);
         }
         jakarta.jms.Connection jms = broker.jms(SecuredBroker.ANN);
         Session session = jms.createSession();
@@ -139,8 +139,8 @@ class UserLimitsInteropTest {
             boss.createChannel().basicPublish("", "sizes", null, new byte[2_001]);
         }
         MessageConsumer consumer = session.createConsumer(queue);
-        assertThat(consumer.receive(10_000)).isNotNull();
-        assertThat(consumer.receive(10_000)).isNotNull();
+        assertThat(consumer.receive(TestDeadline.MILLIS)).isNotNull();
+        assertThat(consumer.receive(TestDeadline.MILLIS)).isNotNull();
         jms.close();
     }
 
@@ -179,9 +179,10 @@ class UserLimitsInteropTest {
                 "127.0.0.1", broker.broker.amqpPort(),
                 new ConnectionOptions().user(SecuredBroker.ANN).password(SecuredBroker.PASSWORD))) {
             Sender sender = connection.openSender("sizes");
-            sender.openFuture().get(10, TimeUnit.SECONDS);
+            sender.openFuture().get(TestDeadline.SECONDS, TimeUnit.SECONDS);
             assertThatThrownBy(
-                    () -> sender.send(Message.create(new byte[12_345])).awaitSettlement(10, TimeUnit.SECONDS))
+                    () -> sender.send(Message.create(new byte[12_345])).awaitSettlement(TestDeadline.SECONDS,
+                            TimeUnit.SECONDS))
                     .hasStackTraceContaining("12345");
         }
         client.close();
@@ -209,7 +210,7 @@ class UserLimitsInteropTest {
             session.createTemporaryQueue();
             assertThatThrownBy(session::createTemporaryQueue).isInstanceOf(JMSException.class);
             jms.close();
-            Awaitility.await().atMost(Duration.ofSeconds(10)).ignoreExceptions().untilAsserted(
+            Awaitility.await().ignoreExceptions().untilAsserted(
                     () -> connection.createChannel().queueDeclare("mine", true, false, false, null));
             connection.createChannel().queueDelete("mine");
         }
@@ -238,7 +239,7 @@ class UserLimitsInteropTest {
                 Channel large = first.createChannel();
                 large.confirmSelect();
                 large.basicPublish("", "c", null, new byte[1_001]);
-                assertThatThrownBy(() -> large.waitForConfirmsOrDie(10_000)).hasStackTraceContaining(
+                assertThatThrownBy(() -> large.waitForConfirmsOrDie(TestDeadline.MILLIS)).hasStackTraceContaining(
                         "message size 1001 is larger than configured max size 1000");
 
                 Files.writeString(config, "virtual-host-limits: [{name: /, max-connections: 5}]");
@@ -255,14 +256,14 @@ class UserLimitsInteropTest {
         limit(UserLimit.PUBLISH_BYTE_RATE, 1);
         try (Connection first = broker.rabbit(SecuredBroker.ANN); Connection second = broker.rabbit(SecuredBroker.ANN);
                 Connection other = broker.rabbit(SecuredBroker.BOSS)) {
-            publishConfirmed(first).waitForConfirmsOrDie(30_000);
+            publishConfirmed(first).waitForConfirmsOrDie(TestDeadline.MILLIS);
             Channel waiting = publishConfirmed(second);
-            Awaitility.await().atMost(Duration.ofSeconds(30))
+            Awaitility.await()
                     .until(() -> broker.broker.counters().parkedMessages() == 1);
-            publishConfirmed(other).waitForConfirmsOrDie(30_000);
+            publishConfirmed(other).waitForConfirmsOrDie(TestDeadline.MILLIS);
 
             limit(UserLimit.PUBLISH_BYTE_RATE, Quota.UNLIMITED);
-            waiting.waitForConfirmsOrDie(30_000);
+            waiting.waitForConfirmsOrDie(TestDeadline.MILLIS);
         }
         awaitNone();
     }

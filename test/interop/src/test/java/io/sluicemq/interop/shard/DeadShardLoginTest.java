@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.sluicemq.harness.RawMqttClient;
 import io.sluicemq.harness.ShardedBrokers;
+import io.sluicemq.testkit.TestDeadline;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -16,7 +17,6 @@ import java.util.concurrent.atomic.AtomicInteger;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
-import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 
 /**
@@ -27,7 +27,6 @@ import org.junit.jupiter.api.io.TempDir;
 @Tag("idle-machine")
 class DeadShardLoginTest {
     private static final int DEVICES = Integer.getInteger("shard.devices", 700);
-    private static final Duration TIMEOUT = Duration.ofSeconds(60);
     private static final String YAML = """
             virtual-hosts: [a, b, c]
             users: [{name: tenant, password: tenant}, {name: device, password: device}]
@@ -37,7 +36,7 @@ class DeadShardLoginTest {
     private final AtomicInteger connected = new AtomicInteger();
 
     private static void logIn(int port, String clientId, String virtualHost, String user) throws IOException {
-        try (var client = new RawMqttClient(port, 5, TIMEOUT)) {
+        try (var client = new RawMqttClient(port, 5, TestDeadline.DURATION)) {
             client.connect(clientId, true, "", null, virtualHost + ":" + user, user);
         }
     }
@@ -55,7 +54,6 @@ class DeadShardLoginTest {
     }
 
     @Test
-    @Timeout(300)
     void shouldNotDelayTheLoginsOfOtherVirtualHosts(@TempDir Path directory) throws Exception {
         try (var shards = ShardedBrokers.start(directory, YAML, "a", "b", "c")) {
             int port = shards.port("a");

@@ -9,6 +9,7 @@ import io.sluicemq.harness.ShardedBrokers;
 import io.sluicemq.harness.StompClient;
 import io.sluicemq.interop.contract.LoginCheck;
 import io.sluicemq.interop.qpid.QpidClient;
+import io.sluicemq.testkit.TestDeadline;
 import jakarta.jms.Connection;
 import jakarta.jms.ConnectionFactory;
 import jakarta.jms.JMSException;
@@ -16,7 +17,6 @@ import jakarta.jms.Session;
 import java.net.Socket;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
-import java.time.Duration;
 import java.util.List;
 import java.util.Map;
 import org.apache.activemq.ActiveMQConnection;
@@ -30,7 +30,7 @@ import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Clients that know only shard {@code b}, while shard {@code a} holds {@code /} and {@code c} holds {@code tenant}. */
-@Timeout(value = 180, threadMode = Timeout.ThreadMode.SEPARATE_THREAD) // a client without a shard waits for ever
+@Timeout(value = TestDeadline.WHOLE_TEST_SECONDS, threadMode = Timeout.ThreadMode.SEPARATE_THREAD) // a client without a shard waits for ever
 @Tag("full")
 class HandoverClientsTest {
 
@@ -51,7 +51,7 @@ class HandoverClientsTest {
         send(connect(new JmsConnectionFactory(shards.url("b") + "?amqp.vhost=tenant")));
         send(shards.closing(artemis().createConnection("tenant:guest", "guest")));
         send(shards.closing(new ActiveMQConnectionFactory(tcp()).createConnection("tenant:guest", "guest")));
-        shards.closing(new StompClient(shards.port("b"), Duration.ofSeconds(30),
+        shards.closing(new StompClient(shards.port("b"), TestDeadline.DURATION,
                 "host", "tenant", "login", "guest", "passcode", "guest")).send("/queue/work", "here");
         assertThat(shards.channel("b", "guest", "guest", "tenant").messageCount("work")).isEqualTo(4);
         assertThat(shards.broker("c").counters().readyMessages()).isEqualTo(4);
@@ -104,7 +104,7 @@ class HandoverClientsTest {
         var channel = shards.channel("b");
         assertThat(channel.getConnection().getFrameMax()).isGreaterThan(100_000);
         channel.basicPublish("", channel.queueDeclare().getQueue(), null, new byte[100_000]);
-        channel.waitForConfirmsOrDie(30_000);
+        channel.waitForConfirmsOrDie(TestDeadline.MILLIS);
     }
 
     @Test

@@ -14,9 +14,9 @@ import io.sluicemq.interop.identity.TestDirectory;
 import io.sluicemq.interop.identity.TestIssuer;
 import io.sluicemq.interop.qpid.QpidClient;
 import io.sluicemq.testkit.TestCertificates;
+import io.sluicemq.testkit.TestDeadline;
 import jakarta.jms.Connection;
 import java.nio.file.Path;
-import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import org.apache.qpid.jms.JmsConnectionFactory;
@@ -120,7 +120,7 @@ class HandoverLoginTest {
         try (var connection = factory.newConnection();
                 StompClient stomp = new StompClient(
                         certificates.client("boss").getSocketFactory().createSocket("127.0.0.1", tlsPort("b")),
-                        Duration.ofSeconds(30))) {
+                        TestDeadline.DURATION)) {
             stomp.send("/queue/certified", "hello");
             assertThat(connection.createChannel().basicGet("certified", true).getBody()).asString().isEqualTo("hello");
         }
@@ -152,7 +152,7 @@ class HandoverLoginTest {
         try {
             client.subscribe(scheme, 0, (_, message) -> received.complete(message.toString()));
             client.publish(scheme, "hello".getBytes(UTF_8), 1, false);
-            assertThat(received).succeedsWithin(Duration.ofSeconds(30)).isEqualTo("hello");
+            assertThat(received).succeedsWithin(TestDeadline.DURATION).isEqualTo("hello");
         } finally {
             client.disconnect(0);
             client.close(true);
@@ -165,7 +165,7 @@ class HandoverLoginTest {
             var session = connection.createSession(false, jakarta.jms.Session.AUTO_ACKNOWLEDGE);
             var queue = session.createTemporaryQueue();
             session.createProducer(queue).send(session.createTextMessage("hello"));
-            assertThat(session.createConsumer(queue).receive(30_000)).isNotNull();
+            assertThat(session.createConsumer(queue).receive(TestDeadline.MILLIS)).isNotNull();
         }
     }
 }

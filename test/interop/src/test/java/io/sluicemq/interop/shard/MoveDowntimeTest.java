@@ -7,6 +7,7 @@ import com.rabbitmq.client.Channel;
 import com.rabbitmq.client.ShutdownSignalException;
 import io.sluicemq.cli.admin.ShardCommand;
 import io.sluicemq.harness.ShardedBrokers;
+import io.sluicemq.testkit.TestDeadline;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -20,7 +21,6 @@ import org.junit.jupiter.api.io.TempDir;
 @Tag("extended")
 @Tag("idle-machine")
 class MoveDowntimeTest {
-    private static final int TIMEOUT_MILLIS = 60_000;
     private static final byte[] BODY = new byte[1024];
     private static final int MESSAGES = Integer.getInteger("move.mebibytes", 1024) * 1024;
 
@@ -29,7 +29,7 @@ class MoveDowntimeTest {
     }
 
     @Test
-    @Timeout(600)
+    @Timeout(TestDeadline.WORKLOAD_SECONDS)
     void shouldCloseTheVirtualHostForAtMostTwoSeconds(@TempDir Path directory) throws Exception {
         try (var shards = ShardedBrokers.start(directory, ShardOperator.YAML + "storage: {segment-size: 64MiB}\n", "a",
                 "b")) {
@@ -38,7 +38,7 @@ class MoveDowntimeTest {
             for (int i = 1; i <= MESSAGES; i++) {
                 publish(channel, i);
                 if (i % 1024 == 0) {
-                    channel.waitForConfirmsOrDie(TIMEOUT_MILLIS);
+                    channel.waitForConfirmsOrDie(TestDeadline.MILLIS);
                 }
             }
             shards.channel("b"); // hashes the password
@@ -52,13 +52,13 @@ class MoveDowntimeTest {
             for (int i = 0; !reconnected; i++) {
                 try {
                     publish(channel, i);
-                    channel.waitForConfirmsOrDie(TIMEOUT_MILLIS);
+                    channel.waitForConfirmsOrDie(TestDeadline.MILLIS);
                     channel.basicGet("q", true);
                     assertThat(move.isDone() && move.join().exitCode() != 0).as("the move has failed").isFalse();
                 } catch (IOException | ShutdownSignalException closed) {
                     channel = shards.channel("a");
                     publish(channel, i);
-                    channel.waitForConfirmsOrDie(TIMEOUT_MILLIS);
+                    channel.waitForConfirmsOrDie(TestDeadline.MILLIS);
                     reconnected = true;
                 }
                 longestGap = Math.max(longestGap, System.nanoTime() - last);

@@ -10,10 +10,11 @@ import com.rabbitmq.client.Channel;
 import com.rabbitmq.client.MessageProperties;
 import io.sluicemq.harness.RawMqttClient;
 import io.sluicemq.harness.ShardedBrokers;
+import io.sluicemq.testkit.ShortWait;
 import io.sluicemq.testkit.TcpProxy;
+import io.sluicemq.testkit.TestDeadline;
 import java.io.IOException;
 import java.nio.file.Path;
-import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -32,7 +33,6 @@ import org.junit.jupiter.api.io.TempDir;
 class OrdinaryVirtualHostTest {
 
     private static final List<String> ALL = List.of("a", "b", "c");
-    private static final int TIMEOUT_MILLIS = 30_000;
 
     private static ShardedBrokers shards;
     /** Carries the connections that the other shards open to b. */
@@ -95,13 +95,14 @@ class OrdinaryVirtualHostTest {
         CompletableFuture<?> bound = subscriber.asyncCompletableRpc(
                 new AMQP.Queue.Bind.Builder().queue(queue).exchange("amq.direct").routingKey("news").build());
         try {
-            assertThatThrownBy(() -> bound.get(4, TimeUnit.SECONDS)).isInstanceOf(TimeoutException.class);
+            assertThatThrownBy(() -> bound.get(ShortWait.millis(4_000), TimeUnit.MILLISECONDS))
+                    .isInstanceOf(TimeoutException.class);
         } finally {
             proxy.stall(false, false);
         }
-        bound.get(TIMEOUT_MILLIS, TimeUnit.MILLISECONDS);
+        bound.get(TestDeadline.MILLIS, TimeUnit.MILLISECONDS);
         producer.basicPublish("amq.direct", "news", null, new byte[1]);
-        producer.waitForConfirmsOrDie(TIMEOUT_MILLIS);
+        producer.waitForConfirmsOrDie(TestDeadline.MILLIS);
 
         assertThat(subscriber.basicGet(queue, true)).isNotNull();
     }
@@ -130,7 +131,7 @@ class OrdinaryVirtualHostTest {
 
     private static RawMqttClient mqtt(String shard) throws IOException {
         RawMqttClient client =
-                shards.closing(new RawMqttClient(shards.port(shard), 5, Duration.ofMillis(TIMEOUT_MILLIS)));
+                shards.closing(new RawMqttClient(shards.port(shard), 5, TestDeadline.DURATION));
         client.connect("", true, "", null, "guest", "guest");
         return client;
     }
@@ -157,8 +158,8 @@ class OrdinaryVirtualHostTest {
     void shouldDeliverAnOlderMessageBeforeThoseOfTheConsumersShard() throws Exception {
         Channel worker = shards.channel("c");
         worker.queueDeclare("ordered", true, false, false, null);
-        publish("a", "ordered", 1).waitForConfirmsOrDie(TIMEOUT_MILLIS);
-        publish("c", "ordered", 100).waitForConfirmsOrDie(TIMEOUT_MILLIS);
+        publish("a", "ordered", 1).waitForConfirmsOrDie(TestDeadline.MILLIS);
+        publish("c", "ordered", 100).waitForConfirmsOrDie(TestDeadline.MILLIS);
 
         List<String> received = consume(worker, "ordered");
 
@@ -175,7 +176,7 @@ class OrdinaryVirtualHostTest {
 
         List<String> replies = consume(requester, "replies");
 
-        responder.waitForConfirmsOrDie(TIMEOUT_MILLIS);
+        responder.waitForConfirmsOrDie(TestDeadline.MILLIS);
         eventually(() -> assertThat(replies).hasSize(200));
     }
 }

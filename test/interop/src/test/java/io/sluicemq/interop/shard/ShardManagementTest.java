@@ -15,6 +15,7 @@ import io.sluicemq.cli.admin.WhyBlockedCommand;
 import io.sluicemq.harness.ShardedBrokers;
 import io.sluicemq.interop.identity.ConsoleBrowser;
 import io.sluicemq.interop.shard.ShardOperator.Result;
+import io.sluicemq.testkit.TestDeadline;
 import java.net.URLEncoder;
 import java.net.http.HttpResponse;
 import java.nio.charset.StandardCharsets;
@@ -202,7 +203,7 @@ class ShardManagementTest {
                 b.send("POST", "/api/queues/%2F/tight/get", "{\"ackmode\":\"ack_requeue_false\",\"count\":2}")
                         .body())
                 .contains("c0", "c1");
-        producer.waitForConfirmsOrDie(60_000);
+        producer.waitForConfirmsOrDie(TestDeadline.MILLIS);
     }
 
     @Test

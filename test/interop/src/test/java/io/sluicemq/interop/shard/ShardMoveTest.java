@@ -13,6 +13,7 @@ import io.sluicemq.harness.ShardedBrokers;
 import io.sluicemq.interop.shard.ShardOperator.Result;
 import io.sluicemq.testkit.RunsElections;
 import io.sluicemq.testkit.TcpProxy;
+import io.sluicemq.testkit.TestDeadline;
 import jakarta.jms.Connection;
 import jakarta.jms.MessageConsumer;
 import jakarta.jms.MessageProducer;
@@ -52,7 +53,6 @@ import tools.jackson.databind.JsonNode;
 @RunsElections
 class ShardMoveTest {
 
-    private static final int TIMEOUT_MILLIS = 60_000;
     private static final AMQP.BasicProperties PERSISTENT = new AMQP.BasicProperties.Builder().deliveryMode(2).build();
 
     @TempDir
@@ -91,7 +91,7 @@ class ShardMoveTest {
         for (String body : bodies) {
             channel.basicPublish("", queue, properties, body.getBytes(UTF_8));
         }
-        channel.waitForConfirmsOrDie(TIMEOUT_MILLIS);
+        channel.waitForConfirmsOrDie(TestDeadline.MILLIS);
     }
 
     /** Marks a redelivery with an asterisk. */
@@ -124,7 +124,7 @@ class ShardMoveTest {
             before.queueBind(queue, "fan", "");
         }
         before.basicPublish("fan", "", PERSISTENT, large);
-        before.waitForConfirmsOrDie(TIMEOUT_MILLIS);
+        before.waitForConfirmsOrDie(TestDeadline.MILLIS);
         before.basicConsume("auto-delete", false, (_, _) -> {}, _ -> {});
 
         succeed("move / b");
@@ -133,7 +133,7 @@ class ShardMoveTest {
         Channel moved = shards.channel("a");
         moved.exchangeDeclare("non-durable", "fanout", false);
         moved.basicPublish("non-durable", "", null, "routed".getBytes(UTF_8));
-        moved.waitForConfirmsOrDie(TIMEOUT_MILLIS);
+        moved.waitForConfirmsOrDie(TestDeadline.MILLIS);
         assertThat(takeAll(moved, "non-durable")).containsExactly("transient", "routed");
         shards.restart("b");
         succeed("move / a");
@@ -142,7 +142,7 @@ class ShardMoveTest {
         publish(after, "orders", identified, "duplicate");
         assertThat(takeAll(after, "orders")).containsExactly("urgent", "first*", "second");
         after.basicPublish("fan", "", PERSISTENT, new byte[1]);
-        assertThat(after.waitForConfirms(TIMEOUT_MILLIS)).as("the exchange is still full").isFalse();
+        assertThat(after.waitForConfirms(TestDeadline.MILLIS)).as("the exchange is still full").isFalse();
         assertThat(after.basicGet("left", true).getBody()).isEqualTo(large);
         assertThat(after.basicGet("auto-delete", true).getBody()).isEqualTo(large);
         after.queueDelete("orders");
@@ -225,7 +225,7 @@ class ShardMoveTest {
         }
         MessageConsumer reader = after.createDurableConsumer(after.createTopic("news"), "reader");
         for (String expected : List.of("before", "after", "prepared")) {
-            assertThat(reader.receive(TIMEOUT_MILLIS).getBody(String.class)).isEqualTo(expected);
+            assertThat(reader.receive(TestDeadline.MILLIS).getBody(String.class)).isEqualTo(expected);
         }
         assertThat(operator.get("queues/%2F/later").path("messages_delayed").asInt()).isOne();
         assertThat(operator.get("queues/%2F/later").path("messages").asInt(-1)).isZero();

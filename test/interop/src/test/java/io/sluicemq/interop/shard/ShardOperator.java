@@ -6,6 +6,7 @@ import com.rabbitmq.client.Channel;
 import com.rabbitmq.client.MessageProperties;
 import io.sluicemq.harness.ShardedBrokers;
 import io.sluicemq.testkit.OpenApiValidator;
+import io.sluicemq.testkit.TestDeadline;
 import java.io.PrintWriter;
 import java.io.StringWriter;
 import java.net.URI;
@@ -94,7 +95,7 @@ record ShardOperator(ShardedBrokers shards, String shard, String user) {
             channel.basicPublish(
                     "", queue, MessageProperties.PERSISTENT_TEXT_PLAIN, (shard + i).getBytes(StandardCharsets.UTF_8));
         }
-        channel.waitForConfirmsOrDie(60_000);
+        channel.waitForConfirmsOrDie(TestDeadline.MILLIS);
         channel.getConnection().close();
     }
 }

@@ -11,6 +11,7 @@ import io.sluicemq.cli.admin.ListResourcesCommand;
 import io.sluicemq.cli.admin.MessageOperationCommand;
 import io.sluicemq.cli.admin.WhyBlockedCommand;
 import io.sluicemq.harness.ShardedBrokers;
+import io.sluicemq.testkit.TestDeadline;
 import java.io.IOException;
 import java.net.http.HttpResponse;
 import java.nio.file.Path;
@@ -127,7 +128,7 @@ class ShardPlacementTest {
         assertThat(c.run(new BrowseCommand(), "tight").out()).containsSubsequence("c0", "c1");
         assertThat(c.run(new MessageOperationCommand.Move(), "tight", "--to", "declared", "--count", "2").exitCode())
                 .isZero();
-        producer.waitForConfirmsOrDie(30_000);
+        producer.waitForConfirmsOrDie(TestDeadline.MILLIS);
         assertThat(column("operations/%2F", "action")).contains("move");
         assertThat(c.get("queues/%2F/declared").path("messages").asInt()).isEqualTo(2);
         assertThat(c.send("DELETE", "/api/queues/%2F/declared/contents", "").statusCode()).isBetween(200, 204);
@@ -176,7 +177,7 @@ class ShardPlacementTest {
         CountDownLatch received = new CountDownLatch(1);
         consumer.queueDeclare("declared", true, false, false, null);
         consumer.basicConsume("declared", true, (_, _) -> received.countDown(), _ -> {});
-        assertThat(received.await(30, TimeUnit.SECONDS)).isTrue();
+        assertThat(received.await(TestDeadline.SECONDS, TimeUnit.SECONDS)).isTrue();
         assertThat(column("links", "shard")).containsOnly("b");
         eventually(() -> assertThat(shards.admin("a").problems()).isEmpty());
     }

@@ -12,6 +12,7 @@ import io.sluicemq.cli.admin.WhyBlockedCommand;
 import io.sluicemq.datadir.DataDirectoryBackup;
 import io.sluicemq.harness.ShardedBrokers;
 import io.sluicemq.shard.catalog.LocalShard;
+import io.sluicemq.testkit.TestDeadline;
 import java.io.IOException;
 import java.io.PrintWriter;
 import java.io.StringWriter;
@@ -68,7 +69,7 @@ class ShardRecoveryTest {
         for (int i = 0; i < 50; i++) {
             channel.basicPublish("", "q", MessageProperties.PERSISTENT_BASIC, new byte[1]);
         }
-        channel.waitForConfirmsOrDie(60_000);
+        channel.waitForConfirmsOrDie(TestDeadline.MILLIS);
     }
 
     private int count(String shard, String virtualHost) throws Exception {
@@ -158,7 +159,7 @@ class ShardRecoveryTest {
         Path ofA = backUp("a");
         CountDownLatch prefetched = new CountDownLatch(50);
         shards.channel("a", "guest", "guest", "b").basicConsume("q", false, (_, _) -> prefetched.countDown(), _ -> {});
-        assertThat(prefetched.await(60, TimeUnit.SECONDS)).isTrue();
+        assertThat(prefetched.await(TestDeadline.SECONDS, TimeUnit.SECONDS)).isTrue();
         restore("b", backUp("b"));
         restore("c", backUp("c"));
         restore("a", ofA);

@@ -18,6 +18,7 @@ import io.sluicemq.api.users.UserView;
 import io.sluicemq.cli.admin.ShardCommand;
 import io.sluicemq.harness.ShardedBrokers;
 import io.sluicemq.testkit.TestCertificates;
+import io.sluicemq.testkit.TestDeadline;
 import java.io.IOException;
 import java.net.URI;
 import java.net.http.HttpClient;
@@ -100,7 +101,7 @@ class ShardSettingsTest {
         Channel old = shards.channel("c", "admin", "admin", "old");
         old.queueDeclare("q", true, false, false, null);
         old.basicPublish("", "q", MessageProperties.PERSISTENT_BASIC, new byte[1]);
-        old.waitForConfirmsOrDie(30_000);
+        old.waitForConfirmsOrDie(TestDeadline.MILLIS);
 
         assertThat(shards.admin("a").view().placements().get("old").shard()).isEqualTo("c");
         users.grant("ann", "sales", ALL, "test");

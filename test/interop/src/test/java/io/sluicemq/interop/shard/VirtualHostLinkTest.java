@@ -13,6 +13,8 @@ import io.sluicemq.api.shard.ShardNetwork;
 import io.sluicemq.cli.admin.ShardCommand;
 import io.sluicemq.harness.JmsLibrary;
 import io.sluicemq.harness.ShardedBrokers;
+import io.sluicemq.testkit.ShortWait;
+import io.sluicemq.testkit.TestDeadline;
 import jakarta.jms.Connection;
 import jakarta.jms.Message;
 import jakarta.jms.MessageConsumer;
@@ -69,7 +71,7 @@ class VirtualHostLinkTest {
         for (String text : texts) {
             channel.basicPublish(exchange, key, MessageProperties.PERSISTENT_BASIC, text.getBytes(UTF_8));
         }
-        channel.waitForConfirmsOrDie(60_000);
+        channel.waitForConfirmsOrDie(TestDeadline.MILLIS);
     }
 
     /** Consumes up to the last of the expected messages, so a duplicate would be among them. */
@@ -79,7 +81,7 @@ class VirtualHostLinkTest {
         BlockingQueue<String> bodies = new LinkedBlockingQueue<>();
         channel.basicConsume("q", true, (_, each) -> bodies.add(new String(each.getBody(), UTF_8)), _ -> {});
         for (String text : expected) {
-            assertThat(bodies.poll(30, TimeUnit.SECONDS)).isEqualTo(text);
+            assertThat(bodies.poll(TestDeadline.SECONDS, TimeUnit.SECONDS)).isEqualTo(text);
         }
         channel.getConnection().close();
     }
@@ -170,7 +172,7 @@ class VirtualHostLinkTest {
 
         List<String> done = new ArrayList<>();
         int[] counts = new int[workers.size()];
-        long deadline = System.nanoTime() + TimeUnit.MINUTES.toNanos(2);
+        long deadline = System.nanoTime() + TestDeadline.NANOS;
         while (done.size() < JOBS) {
             List<Job> round = new ArrayList<>();
             for (int i = 0; i < workers.size(); i++) {
@@ -215,7 +217,7 @@ class VirtualHostLinkTest {
         BlockingQueue<Delivery> deliveries = new LinkedBlockingQueue<>();
         channel.basicQos(1);
         channel.basicConsume("celery", false, (_, delivery) -> deliveries.add(delivery), _ -> {});
-        return () -> deliveries.poll(200, TimeUnit.MILLISECONDS) instanceof Delivery next
+        return () -> deliveries.poll(ShortWait.millis(200), TimeUnit.MILLISECONDS) instanceof Delivery next
                 ? new Job(new String(next.getBody(), UTF_8),
                         () -> channel.basicAck(next.getEnvelope().getDeliveryTag(), false))
                 : null;
@@ -225,7 +227,7 @@ class VirtualHostLinkTest {
         Connection connection = shards.closing(JmsLibrary.connectAmqp10(shards.port(shard), shard, 1));
         Session session = connection.createSession(Session.CLIENT_ACKNOWLEDGE);
         MessageConsumer consumer = session.createConsumer(session.createQueue("celery"));
-        return () -> consumer.receive(200) instanceof Message next
+        return () -> consumer.receive(ShortWait.millis(200)) instanceof Message next
                 ? new Job(new String(next.getBody(byte[].class), UTF_8), next::acknowledge)
                 : null;
     }

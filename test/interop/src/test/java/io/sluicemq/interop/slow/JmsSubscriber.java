@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.sluicemq.interop.amqp10.QpidJmsClient;
 import io.sluicemq.interop.lab.InteropFixture;
+import io.sluicemq.testkit.TestDeadline;
 import jakarta.jms.Connection;
 import jakarta.jms.IllegalStateException;
 import jakarta.jms.JMSException;
@@ -28,7 +29,6 @@ import org.apache.qpid.jms.JmsTopic;
  */
 final class JmsSubscriber implements TestTopicSubscriber {
 
-    private static final long SOON = 10_000;
     /** A Qpid JMS extension. */
     private static final int INDIVIDUAL_ACKNOWLEDGE = 101;
 
@@ -99,7 +99,7 @@ final class JmsSubscriber implements TestTopicSubscriber {
         permits.release(count);
         List<Integer> numbers = new ArrayList<>();
         while (numbers.size() < count) {
-            Message next = taken.poll(SOON, TimeUnit.MILLISECONDS);
+            Message next = taken.poll(TestDeadline.MILLIS, TimeUnit.MILLISECONDS);
             assertThat(next).as("message %s of %s in time", numbers.size() + 1, count).isNotNull();
             held.add(next);
             numbers.add(Integer.valueOf(((TextMessage) next).getText()));
@@ -115,7 +115,7 @@ final class JmsSubscriber implements TestTopicSubscriber {
     public void shouldBeDisconnected() throws Exception {
         InteropFixture.until("its link is detached", () -> lab.counters().consumers() == 1);
         letListenerEnd();
-        JMSException reported = problems.poll(SOON, TimeUnit.MILLISECONDS);
+        JMSException reported = problems.poll(TestDeadline.MILLIS, TimeUnit.MILLISECONDS);
         assertThat(reported).as("the error reported to the ExceptionListener").isNotNull();
         assertThat(reported.getClass()).isEqualTo(ResourceAllocationException.class);
         assertThat(reported).hasMessage("Consuming too slow. [condition = amqp:resource-limit-exceeded]");

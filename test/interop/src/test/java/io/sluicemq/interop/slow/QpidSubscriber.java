@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.sluicemq.interop.lab.InteropFixture;
 import io.sluicemq.interop.qpid.QpidClient;
+import io.sluicemq.testkit.TestDeadline;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.BlockingQueue;
@@ -20,8 +21,6 @@ import org.apache.qpid.AMQException;
 
 /** A subscriber with Qpid JMS for AMQP 0-x, on 0-9-1. */
 final class QpidSubscriber implements TestTopicSubscriber {
-
-    private static final long SOON = 10_000;
 
     private final InteropFixture lab;
     private final Mode mode;
@@ -87,7 +86,7 @@ final class QpidSubscriber implements TestTopicSubscriber {
     public List<Integer> hold(int count) throws Exception {
         List<Integer> numbers = new ArrayList<>();
         while (numbers.size() < count) {
-            last = consumer.receive(SOON);
+            last = consumer.receive(TestDeadline.MILLIS);
             assertThat(last).as("message %s of %s in time", numbers.size() + 1, count).isNotNull();
             numbers.add(Integer.valueOf(((TextMessage) last).getText()));
         }
@@ -97,7 +96,7 @@ final class QpidSubscriber implements TestTopicSubscriber {
     /** This client closes all sessions of its connection. */
     @Override
     public void shouldBeDisconnected() throws Exception {
-        JMSException reported = problems.poll(SOON, TimeUnit.MILLISECONDS);
+        JMSException reported = problems.poll(TestDeadline.MILLIS, TimeUnit.MILLISECONDS);
         assertThat(reported).as("the error reported to the ExceptionListener").isNotNull();
         assertThat(reported.getClass()).isEqualTo(JMSException.class);
         assertThat(reported.getErrorCode()).isEqualTo("506");

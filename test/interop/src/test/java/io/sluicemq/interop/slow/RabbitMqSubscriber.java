@@ -13,6 +13,7 @@ import com.rabbitmq.client.ShutdownSignalException;
 import io.sluicemq.api.consumer.ConsumerTarget.DisconnectScope;
 import io.sluicemq.interop.lab.DeliveryRecorder;
 import io.sluicemq.interop.lab.InteropFixture;
+import io.sluicemq.testkit.TestDeadline;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
@@ -88,7 +89,7 @@ final class RabbitMqSubscriber implements TestTopicSubscriber {
             assertThat(reported).isNotDone();
             return;
         }
-        ShutdownSignalException signal = reported.get(10, TimeUnit.SECONDS);
+        ShutdownSignalException signal = reported.get(TestDeadline.SECONDS, TimeUnit.SECONDS);
         assertThat(signal.isHardError()).isFalse();
         AMQP.Channel.Close close = (AMQP.Channel.Close) signal.getReason();
         assertThat(close.getReplyCode()).isEqualTo(506);

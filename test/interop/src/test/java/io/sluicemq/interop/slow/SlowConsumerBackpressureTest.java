@@ -16,6 +16,7 @@ import io.sluicemq.interop.lab.Spec;
 import io.sluicemq.protocol.amqp10.codec.Amqp10TestFrames;
 import io.sluicemq.server.AddressOptions;
 import io.sluicemq.server.SlowConsumerOptions;
+import io.sluicemq.testkit.TestDeadline;
 import jakarta.jms.MessageProducer;
 import jakarta.jms.Session;
 import java.time.Duration;
@@ -32,14 +33,12 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
-import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.condition.DisabledIfSystemProperty;
 import org.junit.jupiter.api.parallel.Execution;
 import org.junit.jupiter.api.parallel.ExecutionMode;
 
 /** The flow policy withholds credit from AMQP 1.0 producers until the slow consumer catches up. */
 @Execution(ExecutionMode.CONCURRENT)
-@Timeout(60)
 @DisabledIfSystemProperty(named = "interop.uri", matches = ".+",
         disabledReason = "needs custom broker settings")
 @Tag("full")
@@ -140,7 +139,7 @@ class SlowConsumerBackpressureTest {
             assertThat(outcome.getState()).isInstanceOf(Accepted.class);
             accepted += (int) ((outcome.hasLast() ? outcome.getLast() : outcome.getFirst()) - outcome.getFirst() + 1);
         }
-        publisher.waitForConfirmsOrDie(10_000);
+        publisher.waitForConfirmsOrDie(TestDeadline.MILLIS);
         peer.send(message(THRESHOLD)); // credit has been restored
         assertThat(peer.skipTo(Disposition.class).getState()).isInstanceOf(Accepted.class);
         take(channel, mailbox, 1);
@@ -173,7 +172,7 @@ class SlowConsumerBackpressureTest {
 
         take(channel, mailbox, 2 * THRESHOLD);
         take(channel, mailbox, THRESHOLD);
-        sending.get(10, TimeUnit.SECONDS);
+        sending.get(TestDeadline.SECONDS, TimeUnit.SECONDS);
         InteropFixture.until("all messages are acknowledged", () -> stored() == 0);
     }
 }

@@ -16,6 +16,8 @@ import io.sluicemq.interop.lab.InteropFixture;
 import io.sluicemq.interop.lab.Spec;
 import io.sluicemq.server.AddressOptions;
 import io.sluicemq.server.SlowConsumerOptions;
+import io.sluicemq.testkit.ShortWait;
+import io.sluicemq.testkit.TestDeadline;
 import jakarta.jms.JMSException;
 import jakarta.jms.Message;
 import jakarta.jms.MessageConsumer;
@@ -35,14 +37,12 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
-import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.condition.DisabledIfSystemProperty;
 import org.junit.jupiter.api.parallel.Execution;
 import org.junit.jupiter.api.parallel.ExecutionMode;
 
 /** Disconnecting a slow consumer must leave the rest of its connection working. */
 @Execution(ExecutionMode.CONCURRENT)
-@Timeout(60)
 @DisabledIfSystemProperty(named = "interop.uri", matches = ".+",
         disabledReason = "needs custom broker settings")
 @Tag("full")
@@ -150,12 +150,12 @@ class SlowConsumerDisconnectScopeTest {
                 return true;
             }
         });
-        assertThatThrownBy(() -> consumer.receive(1)).isInstanceOfAny(
+        assertThatThrownBy(() -> consumer.receive(ShortWait.millis(1))).isInstanceOfAny(
                 ResourceAllocationException.class, jakarta.jms.IllegalStateException.class)
                 .hasStackTraceContaining("Consuming too slow.");
         assertThat(problems).isEmpty();
         lab.send(other, "m");
-        assertThat(going.receive(10_000)).isNotNull();
+        assertThat(going.receive(TestDeadline.MILLIS)).isNotNull();
         InteropFixture.until("its deliveries are requeued", () -> lab.depth(slow) == 20);
     }
 
@@ -172,7 +172,7 @@ class SlowConsumerDisconnectScopeTest {
         MessageConsumer consumer = session.createConsumer(new JmsQueue(slow));
         lab.sendNumbers(slow, 1, 3);
         for (int i = 1; i <= 3; i++) {
-            assertThat(text(consumer.receive(10_000))).isEqualTo(Integer.toString(i));
+            assertThat(text(consumer.receive(TestDeadline.MILLIS))).isEqualTo(Integer.toString(i));
         }
         lab.sendNumbers(slow, 4, 20);
         shouldUndoAllOf(session, slow, closed);
@@ -197,7 +197,7 @@ class SlowConsumerDisconnectScopeTest {
             }
         });
         lab.sendNumbers(slow, 1, 1);
-        assertThat(taken.poll(10, TimeUnit.SECONDS)).isEqualTo("1");
+        assertThat(taken.poll(TestDeadline.SECONDS, TimeUnit.SECONDS)).isEqualTo("1");
         lab.sendNumbers(slow, 2, 20);
         InteropFixture.until("the consumer is disconnected",
                 () -> broker.counters().get(Counter.CONSUMERS_DISCONNECTED) == 1);
@@ -210,7 +210,7 @@ class SlowConsumerDisconnectScopeTest {
             throws Exception {
         InteropFixture.until("all messages are requeued", () -> lab.depth(slow) == 20);
         assertThat(lab.drain(slow)).containsExactly(InteropFixture.numbers(1, 20));
-        assertThat(reported.poll(10, TimeUnit.SECONDS))
+        assertThat(reported.poll(TestDeadline.SECONDS, TimeUnit.SECONDS))
                 .isInstanceOfAny(ResourceAllocationException.class, ProviderResourceAllocationException.class)
                 .hasMessageStartingWith("Consuming too slow.");
         String other = lab.queue();

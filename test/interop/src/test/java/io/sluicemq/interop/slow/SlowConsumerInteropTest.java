@@ -17,6 +17,7 @@ import io.sluicemq.broker.settings.SlowConsumerPolicy;
 import io.sluicemq.harness.EmbeddedBroker;
 import io.sluicemq.interop.lab.InteropFixture;
 import io.sluicemq.server.SlowConsumerOptions;
+import io.sluicemq.testkit.TestDeadline;
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import java.util.List;
@@ -36,7 +37,6 @@ import org.junit.jupiter.api.Test;
 class SlowConsumerInteropTest {
 
     private static final int COUNT = 50;
-    private static final Duration SOON = Duration.ofSeconds(15);
 
     private static EmbeddedBroker start(SlowConsumerOptions setting) {
         return EmbeddedBroker.startSmall(
@@ -114,18 +114,18 @@ class SlowConsumerInteropTest {
             slow.basicConsume(slowQueue, false, sleeper);
             publish(publisher, COUNT + 1);
 
-            ShutdownSignalException signal = sleeper.shutdowns.poll(15, TimeUnit.SECONDS);
+            ShutdownSignalException signal = sleeper.shutdowns.poll(TestDeadline.SECONDS, TimeUnit.SECONDS);
             assertThat(signal).isNotNull();
             AMQP.Channel.Close close = (AMQP.Channel.Close) signal.getReason();
             assertThat(close.getReplyCode()).isEqualTo(506);
             assertThat(close.getReplyText()).isEqualTo("Consuming too slow.");
-            await().atMost(SOON).untilAsserted(() -> assertThat(exists(connection, slowQueue)).isFalse());
+            await().untilAsserted(() -> assertThat(exists(connection, slowQueue)).isFalse());
             assertThat(connection.isOpen()).isTrue();
-            await().atMost(SOON).untilAsserted(() -> assertThat(received).hasSize(COUNT + 1));
+            await().untilAsserted(() -> assertThat(received).hasSize(COUNT + 1));
             publish(publisher, 10);
-            await().atMost(SOON).untilAsserted(() -> assertThat(received).hasSize(COUNT + 11));
+            await().untilAsserted(() -> assertThat(received).hasSize(COUNT + 11));
             assertReaches(() -> broker.counters().get(Counter.CONSUMERS_DISCONNECTED), 1);
-            await().atMost(SOON).untilAsserted(() -> assertThat(broker.counters().messageBytes()).isZero());
+            await().untilAsserted(() -> assertThat(broker.counters().messageBytes()).isZero());
             connection.close();
             assertThat(broker.failedTasks()).isZero();
         }
@@ -144,7 +144,7 @@ class SlowConsumerInteropTest {
             String tag = channel.basicConsume(queue, false, sleeper);
             publish(channel, COUNT + 1);
 
-            assertThat(sleeper.cancels.poll(15, TimeUnit.SECONDS)).isEqualTo(tag);
+            assertThat(sleeper.cancels.poll(TestDeadline.SECONDS, TimeUnit.SECONDS)).isEqualTo(tag);
             channel.basicAck(1, true);
             assertThat(channel.queueDeclarePassive(queue).getMessageCount())
                     .as("a durable subscription keeps unsettled messages").isEqualTo(COUNT + 1);
@@ -170,10 +170,10 @@ class SlowConsumerInteropTest {
                 for (int i = 0; i < COUNT + 1; i++) {
                     producer.send(sending.createTextMessage("m" + i));
                 }
-                jakarta.jms.JMSException problem = problems.poll(15, TimeUnit.SECONDS);
+                jakarta.jms.JMSException problem = problems.poll(TestDeadline.SECONDS, TimeUnit.SECONDS);
                 assertThat(problem).isInstanceOf(jakarta.jms.ResourceAllocationException.class)
                         .hasMessageContaining("Consuming too slow.");
-                await().atMost(SOON).untilAsserted(() -> assertThat(broker.counters().queues()).isZero());
+                await().untilAsserted(() -> assertThat(broker.counters().queues()).isZero());
                 producer.send(sending.createTextMessage("others go on"));
             }
         }

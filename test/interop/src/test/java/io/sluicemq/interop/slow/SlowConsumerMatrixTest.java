@@ -12,6 +12,7 @@ import io.sluicemq.interop.lab.InteropFixture;
 import io.sluicemq.interop.lab.Spec;
 import io.sluicemq.interop.slow.TestTopicSubscriber.Mode;
 import io.sluicemq.server.SlowConsumerOptions;
+import io.sluicemq.testkit.TestDeadline;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
@@ -22,7 +23,6 @@ import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
-import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.condition.DisabledIfSystemProperty;
 import org.junit.jupiter.api.parallel.Execution;
 import org.junit.jupiter.api.parallel.ExecutionMode;
@@ -35,7 +35,6 @@ import org.junit.jupiter.params.provider.MethodSource;
  * a fast subscriber of the same topic.
  */
 @Execution(ExecutionMode.CONCURRENT)
-@Timeout(60)
 @DisabledIfSystemProperty(named = "interop.uri", matches = ".+",
         disabledReason = "needs custom broker settings")
 @Tag("extended")
@@ -230,7 +229,7 @@ class SlowConsumerMatrixTest {
         for (int left = feed.published() - got.size(); left > 0; left = feed.published() - got.size()) {
             got.addAll(slow.take(Math.min(left, TestTopicSubscriber.PREFETCH)));
         }
-        flowing.get(20, TimeUnit.SECONDS);
+        flowing.get(TestDeadline.SECONDS, TimeUnit.SECONDS);
         if (got.size() < feed.published()) {
             got.addAll(slow.take(feed.published() - got.size()));
         }

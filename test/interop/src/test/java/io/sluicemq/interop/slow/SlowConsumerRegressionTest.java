@@ -23,6 +23,7 @@ import io.sluicemq.protocol.amqp10.codec.Amqp10TestFrames;
 import io.sluicemq.server.AddressOptions;
 import io.sluicemq.server.SlowConsumerOptions;
 import io.sluicemq.testkit.LogCapture;
+import io.sluicemq.testkit.TestDeadline;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
@@ -34,11 +35,9 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
-import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.condition.DisabledIfSystemProperty;
 
 /** Regression tests for slow consumer detection: false negatives, false positives and logging. */
-@Timeout(60)
 @DisabledIfSystemProperty(named = "interop.uri", matches = ".+",
         disabledReason = "needs custom broker settings")
 @Tag("full")
@@ -86,7 +85,7 @@ class SlowConsumerRegressionTest {
         for (int i = 0; i < 1_000; i++) {
             publisher.basicPublish("", queue, null, body);
         }
-        publisher.waitForConfirmsOrDie(30_000);
+        publisher.waitForConfirmsOrDie(TestDeadline.MILLIS);
         Channel channel = lab.connect().createChannel();
         channel.basicQos(10);
         DeliveryRecorder mailbox = InteropFixture.consume(channel, queue, false);
@@ -147,7 +146,7 @@ class SlowConsumerRegressionTest {
         for (int i = 0; i < count; i++) {
             publisher.basicPublish("", queue, null, new byte[100_000]);
         }
-        publisher.waitForConfirmsOrDie(30_000);
+        publisher.waitForConfirmsOrDie(TestDeadline.MILLIS);
     }
 
     @Test

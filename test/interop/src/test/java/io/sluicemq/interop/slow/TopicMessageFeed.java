@@ -7,6 +7,7 @@ import com.rabbitmq.client.Channel;
 import com.rabbitmq.client.DefaultConsumer;
 import com.rabbitmq.client.Envelope;
 import io.sluicemq.interop.lab.InteropFixture;
+import io.sluicemq.testkit.TestDeadline;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.util.Map;
@@ -78,7 +79,7 @@ final class TopicMessageFeed {
 
     /** Publishes until the condition holds. */
     void until(String what, Callable<Boolean> condition) throws Exception {
-        long end = System.nanoTime() + TimeUnit.SECONDS.toNanos(20);
+        long end = System.nanoTime() + TestDeadline.NANOS;
         while (!condition.call()) {
             assertThat(System.nanoTime()).as("the time until " + what).isLessThan(end);
             step(1);
@@ -108,7 +109,8 @@ final class TopicMessageFeed {
     /** Waits until the fast subscriber has received all messages, and checks their order. */
     void shouldHaveArrived() throws InterruptedException {
         for (; seen < published; seen++) {
-            assertThat(arrived.poll(10, TimeUnit.SECONDS)).as("the fast subscriber's messages").isEqualTo(seen);
+            assertThat(arrived.poll(TestDeadline.SECONDS, TimeUnit.SECONDS)).as("the fast subscriber's messages")
+                    .isEqualTo(seen);
         }
     }
 }

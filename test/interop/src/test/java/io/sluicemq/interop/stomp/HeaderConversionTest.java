@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import com.rabbitmq.client.AMQP;
 import io.sluicemq.harness.RawMqttClient;
 import io.sluicemq.harness.StompClient;
+import io.sluicemq.testkit.TestDeadline;
 import java.math.BigDecimal;
 import java.time.Instant;
 import java.util.Date;
@@ -32,7 +33,7 @@ class HeaderConversionTest extends StompTestBase {
         String topic = lab.name("topic");
         StompClient stomp = connect();
         stomp.subscribe("s", "/topic/" + topic);
-        RawMqttClient mqtt = lab.closing(new RawMqttClient(lab.broker().port(), 5, TIMEOUT));
+        RawMqttClient mqtt = lab.closing(new RawMqttClient(lab.broker().port(), 5, TestDeadline.DURATION));
         mqtt.connect("", true, "", null, "guest", "guest");
         mqtt.subscribe(topic, 0, "");
 

@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.sluicemq.broker.settings.AddressFullPolicy;
 import io.sluicemq.interop.lab.InteropFixture;
 import io.sluicemq.server.AddressOptions;
+import io.sluicemq.testkit.TestDeadline;
 import java.util.List;
 import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.LinkedBlockingQueue;
@@ -72,7 +73,7 @@ class SpringRelayTest extends StompTestBase {
 
     private static Message<?> expect(BlockingQueue<Message<?>> received, StompCommand command)
             throws InterruptedException {
-        Message<?> message = received.poll(TIMEOUT.toSeconds(), TimeUnit.SECONDS);
+        Message<?> message = received.poll(TestDeadline.SECONDS, TimeUnit.SECONDS);
         assertThat(StompHeaderAccessor.wrap(message).getCommand()).isEqualTo(command);
         return message;
     }

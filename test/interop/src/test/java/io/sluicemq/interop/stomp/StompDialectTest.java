@@ -8,6 +8,7 @@ import com.rabbitmq.client.BuiltinExchangeType;
 import io.sluicemq.harness.StompClient;
 import io.sluicemq.harness.StompClient.Frame;
 import io.sluicemq.interop.lab.InteropFixture;
+import io.sluicemq.testkit.TestDeadline;
 import jakarta.jms.BytesMessage;
 import jakarta.jms.Message;
 import jakarta.jms.MessageConsumer;
@@ -208,7 +209,7 @@ class StompDialectTest extends StompTestBase {
             Session session = connection.createSession(false, Session.AUTO_ACKNOWLEDGE);
             try (MessageConsumer consumer =
                     session.createDurableSubscriber(session.createTopic(name), "d", "n IS NULL", false)) {
-                assertThat(((TextMessage) consumer.receive(TIMEOUT.toMillis())).getText()).isEqualTo("kept");
+                assertThat(((TextMessage) consumer.receive(TestDeadline.MILLIS)).getText()).isEqualTo("kept");
             }
             session.unsubscribe("d");
         }
@@ -272,7 +273,7 @@ class StompDialectTest extends StompTestBase {
         }
         client.send("/queue/" + queue, "question", "reply-to", replyTo);
         Session session = jmsSession();
-        Message request = session.createConsumer(session.createQueue(queue)).receive(TIMEOUT.toMillis());
+        Message request = session.createConsumer(session.createQueue(queue)).receive(TestDeadline.MILLIS);
         TextMessage reply = session.createTextMessage("answer");
         reply.setJMSCorrelationID(request.getJMSMessageID());
         session.createProducer(request.getJMSReplyTo()).send(reply);
@@ -307,13 +308,13 @@ class StompDialectTest extends StompTestBase {
         client.send("/queue/" + queue, "declared", "content-length", "8", "amq-msg-type", "text");
         Session session = jmsSession();
         MessageConsumer consumer = session.createConsumer(session.createQueue(queue));
-        TextMessage text = (TextMessage) consumer.receive(TIMEOUT.toMillis());
+        TextMessage text = (TextMessage) consumer.receive(TestDeadline.MILLIS);
         assertThat(List.<Object>of(text.getJMSType(), text.getJMSPriority(), text.getStringProperty("a:b"),
                 text.getStringProperty("JMSXGroupID"), text.getJMSExpiration() - text.getJMSTimestamp()))
                 .containsExactly("order", 7, "c\\\n", "g", 600_000L);
         assertThat(text.getStringProperty("JMSXUserID")).isNull();
-        assertThat(consumer.receive(TIMEOUT.toMillis())).isInstanceOf(BytesMessage.class);
-        assertThat(consumer.receive(TIMEOUT.toMillis())).isInstanceOf(TextMessage.class);
+        assertThat(consumer.receive(TestDeadline.MILLIS)).isInstanceOf(BytesMessage.class);
+        assertThat(consumer.receive(TestDeadline.MILLIS)).isInstanceOf(TextMessage.class);
     }
 
     @Test

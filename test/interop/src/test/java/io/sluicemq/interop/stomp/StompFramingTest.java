@@ -9,6 +9,7 @@ import io.sluicemq.harness.StompClient.Frame;
 import io.sluicemq.interop.lab.InteropFixture;
 import io.sluicemq.server.AddressOptions;
 import io.sluicemq.server.InternalBroker;
+import io.sluicemq.testkit.TestDeadline;
 import java.net.Socket;
 import java.util.ArrayList;
 import java.util.List;
@@ -191,14 +192,14 @@ class StompFramingTest extends StompTestBase {
         try (InternalBroker broker = InternalBroker.builder().port(0).addressSettings(
                 AddressOptions.match("full").maxSizeMessages(2).fullPolicy(AddressFullPolicy.BLOCK)).start()) {
             try (Socket socket = new Socket("127.0.0.1", broker.amqpPort())) {
-                socket.setSoTimeout((int) TIMEOUT.toMillis());
+                socket.setSoTimeout(TestDeadline.MILLIS);
                 write(socket, CONNECT + sends("full", 10) + "DISCONNECT\nreceipt:r\n\n\0");
                 socket.shutdownOutput();
                 assertThat(new String(socket.getInputStream().readAllBytes(), UTF_8)).startsWith("CONNECTED")
                         .doesNotContain("RECEIPT");
             }
             try (StompClient client =
-                    new StompClient(broker.amqpPort(), TIMEOUT, "login", "guest", "passcode", "guest")) {
+                    new StompClient(broker.amqpPort(), TestDeadline.DURATION, "login", "guest", "passcode", "guest")) {
                 client.subscribe("s", "/queue/full");
                 expect(client, "s", InteropFixture.numbers(1, 10));
             }

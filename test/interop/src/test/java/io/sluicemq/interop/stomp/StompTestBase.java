@@ -6,11 +6,11 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.sluicemq.harness.StompClient;
 import io.sluicemq.interop.lab.InteropExtension;
 import io.sluicemq.interop.lab.InteropFixture;
+import io.sluicemq.testkit.TestDeadline;
 import jakarta.jms.JMSException;
 import jakarta.jms.Session;
 import java.io.IOException;
 import java.net.Socket;
-import java.time.Duration;
 import java.util.stream.Stream;
 import org.apache.activemq.ActiveMQConnectionFactory;
 import org.junit.jupiter.api.BeforeEach;
@@ -20,7 +20,6 @@ import org.junit.jupiter.api.extension.ExtendWith;
 @ExtendWith(InteropExtension.class)
 abstract class StompTestBase {
 
-    static final Duration TIMEOUT = Duration.ofSeconds(Long.getLong("contract.timeout", 15));
     static final String CONNECT = "CONNECT\naccept-version:1.2\nlogin:guest\npasscode:guest\n\n\0";
 
     InteropFixture lab;
@@ -33,13 +32,13 @@ abstract class StompTestBase {
     StompClient connect(String... headers) throws IOException {
         String[] all = Stream.concat(Stream.of(headers), Stream.of("login", "guest", "passcode", "guest"))
                 .toArray(String[]::new);
-        return lab.closing(new StompClient(lab.broker().port(), TIMEOUT, all));
+        return lab.closing(new StompClient(lab.broker().port(), TestDeadline.DURATION, all));
     }
 
     /** Opens a socket and writes the text, with one byte for each character. */
     Socket dial(String text) throws IOException {
         Socket socket = lab.closing(new Socket(lab.broker().host(), lab.broker().port()));
-        socket.setSoTimeout((int) TIMEOUT.toMillis());
+        socket.setSoTimeout(TestDeadline.MILLIS);
         write(socket, text);
         return socket;
     }

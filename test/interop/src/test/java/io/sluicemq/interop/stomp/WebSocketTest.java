@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.sluicemq.harness.ShardedBrokers;
 import io.sluicemq.server.InternalBroker;
+import io.sluicemq.testkit.TestDeadline;
 import java.io.DataInputStream;
 import java.io.IOException;
 import java.net.Socket;
@@ -154,9 +155,9 @@ class WebSocketTest extends StompTestBase {
                                 + send.formatted(new String(largeText.getBytes(UTF_8), ISO_8859_1))
                                 + "SUBSCRIBE\nid:1\ndestination:/queue/" + queue + "\n\n\0").getBytes(ISO_8859_1)),
                         true).get();
-                assertThat(messages.poll(TIMEOUT.toSeconds(), TimeUnit.SECONDS)).startsWith("text:CONNECTED");
+                assertThat(messages.poll(TestDeadline.SECONDS, TimeUnit.SECONDS)).startsWith("text:CONNECTED");
                 for (String expected : List.of("text:text", "binary:\u00ff", "binary:" + large, "text:" + largeText)) {
-                    String message = messages.poll(TIMEOUT.toSeconds(), TimeUnit.SECONDS);
+                    String message = messages.poll(TestDeadline.SECONDS, TimeUnit.SECONDS);
                     assertThat(message.replaceFirst("(?s)MESSAGE\n.*?\n\n", "").equals(expected + "\0")).isTrue();
                 }
             } finally {

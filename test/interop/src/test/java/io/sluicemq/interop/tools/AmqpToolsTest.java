@@ -7,7 +7,6 @@ import com.rabbitmq.client.GetResponse;
 import io.sluicemq.interop.lab.InteropExtension;
 import io.sluicemq.interop.lab.InteropFixture;
 import io.sluicemq.interop.lab.Spec;
-import java.time.Duration;
 import java.util.List;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
@@ -39,7 +38,7 @@ class AmqpToolsTest {
 
     /** The tools request no confirms, so another connection can overtake what they have sent. */
     private static void awaitDepth(InteropFixture lab, String queue, long depth) {
-        await().atMost(Duration.ofSeconds(5)).until(() -> lab.depth(queue) == depth);
+        await().until(() -> lab.depth(queue) == depth);
     }
 
     @Test
@@ -93,7 +92,7 @@ class AmqpToolsTest {
         try (ExternalClientProcess consumer =
                 ExternalClientProcess.start("", command(lab, "amqp-consume", "--exchange=" + topic, "--routing-key=a.#",
                         "--exclusive", "--count=1", "cat"))) {
-            await().atMost(Duration.ofSeconds(10)).until(() -> {
+            await().until(() -> {
                 // until its queue is bound, nothing is routed
                 lab.publish(topic, "a.b", "found");
                 return consumer.ended();

@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import io.sluicemq.harness.BrokerUnderTest;
+import io.sluicemq.testkit.TestDeadline;
 import java.io.IOException;
 import java.io.OutputStream;
 import java.io.Reader;
@@ -23,7 +24,6 @@ import java.util.concurrent.TimeUnit;
 /** Runs a client program as a child process and captures its output. */
 final class ExternalClientProcess implements AutoCloseable {
 
-    private static final int TIMEOUT_SECONDS = 20;
     private static final Map<String, Optional<String>> PYTHON_BY_MODULE = new ConcurrentHashMap<>();
 
     private final List<String> command;
@@ -93,6 +93,7 @@ final class ExternalClientProcess implements AutoCloseable {
     static ExternalClientProcess start(Map<String, String> environment, String input, String... command)
             throws IOException {
         ProcessBuilder builder = new ProcessBuilder(command).redirectErrorStream(true);
+        builder.environment().put("TEST_DEADLINE_SECONDS", Integer.toString(TestDeadline.SECONDS));
         builder.environment().putAll(environment);
         Process process = builder.start();
         ExternalClientProcess tool = new ExternalClientProcess(List.of(command), process);
@@ -104,7 +105,7 @@ final class ExternalClientProcess implements AutoCloseable {
 
     /** Waits for the next output line and checks its prefix. */
     String awaitLine(String beginning) throws Exception {
-        String line = lines.poll(TIMEOUT_SECONDS, TimeUnit.SECONDS);
+        String line = lines.poll(TestDeadline.SECONDS, TimeUnit.SECONDS);
         assertThat(line).as("output line of %s; exited: %s", command, ended()).startsWith(beginning);
         return line;
     }
@@ -118,12 +119,12 @@ final class ExternalClientProcess implements AutoCloseable {
 
     /** Waits for a zero exit code and returns the output. */
     String join() throws Exception {
-        boolean ended = process.waitFor(TIMEOUT_SECONDS, TimeUnit.SECONDS);
+        boolean ended = process.waitFor(TestDeadline.SECONDS, TimeUnit.SECONDS);
         if (!ended) {
             process.destroyForcibly();
         }
-        String printed = output.get(TIMEOUT_SECONDS, TimeUnit.SECONDS);
-        assertThat(ended).as("%s did not exit in %s s; output: %s", command, TIMEOUT_SECONDS, printed)
+        String printed = output.get(TestDeadline.SECONDS, TimeUnit.SECONDS);
+        assertThat(ended).as("%s did not exit in %s s; output: %s", command, TestDeadline.SECONDS, printed)
                 .isTrue();
         assertThat(process.exitValue()).as("exit code of %s; output: %s", command, printed).isZero();
         return printed;
@@ -131,8 +132,8 @@ final class ExternalClientProcess implements AutoCloseable {
 
     /** Waits for a non-zero exit code and returns the output. */
     String joinFailed() throws Exception {
-        assertThat(process.waitFor(TIMEOUT_SECONDS, TimeUnit.SECONDS)).as("%s exits", command).isTrue();
-        String printed = output.get(TIMEOUT_SECONDS, TimeUnit.SECONDS);
+        assertThat(process.waitFor(TestDeadline.SECONDS, TimeUnit.SECONDS)).as("%s exits", command).isTrue();
+        String printed = output.get(TestDeadline.SECONDS, TimeUnit.SECONDS);
         assertThat(process.exitValue()).as("exit code of %s; output: %s", command, printed).isNotZero();
         return printed;
     }

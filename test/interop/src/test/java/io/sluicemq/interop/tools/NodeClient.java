@@ -2,6 +2,7 @@ package io.sluicemq.interop.tools;
 
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
+import io.sluicemq.testkit.TestDeadline;
 import java.io.IOException;
 import java.nio.channels.FileChannel;
 import java.nio.file.Files;
@@ -16,8 +17,6 @@ enum NodeClient {
     RHEA("rhea", "3.0.5"),
     STOMPJS("@stomp/stompjs", "7.5.0"),
     WS("ws", "8.23.0");
-
-    private static final int FETCH_SECONDS = 45;
 
     private final String name;
     private final String version;
@@ -52,7 +51,7 @@ enum NodeClient {
                     "--fetch-retries=0",
                     "--ignore-scripts", "--prefix", dir.toString(), name + "@" + version).redirectErrorStream(true)
                     .redirectOutput(dir.resolve("npm.log").toFile()).start();
-            boolean ended = npm.waitFor(FETCH_SECONDS, TimeUnit.SECONDS);
+            boolean ended = npm.waitFor(TestDeadline.SECONDS, TimeUnit.SECONDS);
             npm.destroyForcibly();
             unavailable = !ended || npm.exitValue() != 0;
             assumeTrue(!unavailable, missing);

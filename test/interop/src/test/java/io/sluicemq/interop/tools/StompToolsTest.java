@@ -10,13 +10,13 @@ import io.sluicemq.bench.BenchCommand;
 import io.sluicemq.harness.StompClient;
 import io.sluicemq.interop.lab.InteropExtension;
 import io.sluicemq.interop.lab.InteropFixture;
+import io.sluicemq.testkit.TestDeadline;
 import java.io.File;
 import java.io.PrintWriter;
 import java.io.StringWriter;
 import java.net.InetSocketAddress;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.time.Duration;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
@@ -31,8 +31,6 @@ import picocli.CommandLine;
 @ExtendWith(InteropExtension.class)
 @Tag("full")
 class StompToolsTest {
-
-    private static final Duration BROWSER_TIMEOUT = Duration.ofSeconds(60);
 
     private static final String PYTHON = """
             import queue, sys, stomp
@@ -139,7 +137,7 @@ class StompToolsTest {
                 "http://127.0.0.1:" + site.getAddress().getPort())
                 .redirectErrorStream(true).redirectOutput(ProcessBuilder.Redirect.DISCARD).start();
         try (StompClient client =
-                new StompClient(lab.broker().port(), BROWSER_TIMEOUT, "login", "guest", "passcode", "guest")) {
+                new StompClient(lab.broker().port(), TestDeadline.DURATION, "login", "guest", "passcode", "guest")) {
             client.subscribe("s", replies);
             for (byte[] body : List.of("grüße".getBytes(UTF_8), new byte[] {0, -1, 0},
                     "large ".repeat(100_000).getBytes(UTF_8))) {

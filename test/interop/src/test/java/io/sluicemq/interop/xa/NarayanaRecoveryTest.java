@@ -37,7 +37,6 @@ import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
-import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
@@ -120,7 +119,6 @@ class NarayanaRecoveryTest {
     @ParameterizedTest
     @EnumSource
     @Tag("extended")
-    @Timeout(300)
     void shouldHaveOneOutcomeAfterAKillAtEachPhase(XaClient client) throws Exception {
         for (Phase phase : Phase.values()) {
             run(client, phase);

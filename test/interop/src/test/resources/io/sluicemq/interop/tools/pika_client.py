@@ -1,9 +1,12 @@
 """Exercises common pika operations. Exits with a traceback on the first failed assertion."""
 
+import os
 import sys
 import uuid
 
 import pika
+
+DEADLINE = int(os.environ["TEST_DEADLINE_SECONDS"])
 
 parameters = pika.URLParameters(sys.argv[1])
 parameters.heartbeat = 30
@@ -51,9 +54,9 @@ for number in range(2, 51):
     channel.basic_publish(name, "a.b", str(number).encode())
 channel.basic_qos(prefetch_count=10)
 seen = []
-for method, received, body in channel.consume(name, inactivity_timeout=5):
+for method, received, body in channel.consume(name, inactivity_timeout=DEADLINE):
     if method is None:
-        raise AssertionError("no delivery within 5 s after %r" % seen)
+        raise AssertionError("no delivery after %r" % seen)
     seen.append(body)
     if body == b"3" and not method.redelivered:
         channel.basic_nack(method.delivery_tag, requeue=True)

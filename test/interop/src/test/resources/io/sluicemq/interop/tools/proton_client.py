@@ -1,11 +1,14 @@
 # Exercises Qpid Proton 0.37: the blocking API, then the event-driven container API.
 # Arguments: broker URL, a queue, a queue that blocks at 5 messages, a queue that rejects at 5 messages.
+import os
 import sys
 
 from proton import Delivery, Message, Timeout
 from proton.handlers import MessagingHandler, TransactionHandler
 from proton.reactor import Container, Copy, Selector
 from proton.utils import BlockingConnection, LinkDetached, SendException
+
+DEADLINE = int(os.environ["TEST_DEADLINE_SECONDS"])
 
 url, queue, full, failing = sys.argv[1:5]
 
@@ -17,7 +20,7 @@ def check(condition, what):
 
 # ---- blocking
 
-connection = BlockingConnection(url, timeout=15)
+connection = BlockingConnection(url, timeout=DEADLINE)
 
 
 def told():
@@ -70,7 +73,7 @@ for i in range(5):
     sender.send(Message(body=i))
 drained = 0
 receiver.link.drain(10)
-connection.wait(lambda: receiver.link.credit == 0, timeout=10)
+connection.wait(lambda: receiver.link.credit == 0, timeout=DEADLINE)
 while receiver.fetcher.has_message:
     receiver.receive()
     receiver.accept()

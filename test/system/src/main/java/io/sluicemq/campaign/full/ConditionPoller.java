@@ -1,11 +1,9 @@
 package io.sluicemq.campaign.full;
 
+import io.sluicemq.testkit.TestDeadline;
 import java.util.concurrent.Callable;
-import java.util.concurrent.TimeUnit;
 
 final class ConditionPoller {
-
-    private static final long TIMEOUT_NANOS = TimeUnit.SECONDS.toNanos(60);
 
     private ConditionPoller() {}
 
@@ -14,7 +12,7 @@ final class ConditionPoller {
         long start = System.nanoTime();
         try {
             while (!condition.call()) {
-                if (System.nanoTime() - start > TIMEOUT_NANOS) {
+                if (System.nanoTime() - start > TestDeadline.NANOS) {
                     throw new IllegalStateException("timed out waiting until " + description);
                 }
                 Thread.sleep(1);

@@ -7,11 +7,11 @@ import com.rabbitmq.client.Channel;
 import com.rabbitmq.client.ConnectionFactory;
 import io.sluicemq.harness.BrokerProcess;
 import io.sluicemq.harness.JmsLibrary;
+import io.sluicemq.testkit.TestDeadline;
 import jakarta.jms.Connection;
 import jakarta.jms.MapMessage;
 import jakarta.jms.MessageProducer;
 import jakarta.jms.Session;
-import java.time.Duration;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.Callable;
@@ -59,7 +59,7 @@ public final class DeadLetteredOrders {
             for (Future<Boolean> sender : threads.invokeAll(senders)) {
                 sender.get();
             }
-            Awaitility.await().atMost(Duration.ofMinutes(10)).until(() -> api.ready(DEAD) == count);
+            Awaitility.await().atMost(TestDeadline.WORKLOAD).until(() -> api.ready(DEAD) == count);
             api.call("DELETE", ORIGIN, Map.of());
             api.call("PUT", ORIGIN, Map.of());
         }

@@ -8,6 +8,7 @@ import com.rabbitmq.client.Channel;
 import com.rabbitmq.client.Connection;
 import com.rabbitmq.client.MessageProperties;
 import io.sluicemq.harness.BrokerProcess;
+import io.sluicemq.testkit.TestDeadline;
 import java.io.PrintStream;
 import java.util.ArrayList;
 import java.util.BitSet;
@@ -200,7 +201,7 @@ public final class DeadLettersCampaign implements Callable<Integer> {
                     missing.countDown();
                 }, _ -> {});
             }
-            return missing.await(5, TimeUnit.MINUTES) ? seen.cardinality() : -1;
+            return missing.await(TestDeadline.WORKLOAD_SECONDS, TimeUnit.SECONDS) ? seen.cardinality() : -1;
         }
     }
 }

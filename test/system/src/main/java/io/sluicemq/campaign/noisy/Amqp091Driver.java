@@ -6,6 +6,7 @@ import com.rabbitmq.client.Connection;
 import com.rabbitmq.client.ConnectionFactory;
 import com.rabbitmq.client.Delivery;
 import io.sluicemq.campaign.SilentExceptionHandler;
+import io.sluicemq.testkit.TestDeadline;
 import java.io.IOException;
 import java.util.Arrays;
 import java.util.HashMap;
@@ -32,7 +33,7 @@ final class Amqp091Driver implements ProtocolDriver {
         factory.setPort(port);
         factory.setVirtualHost(virtualHost);
         factory.setAutomaticRecoveryEnabled(false);
-        factory.setHandshakeTimeout(60_000);
+        factory.setHandshakeTimeout(TestDeadline.MILLIS);
         factory.setExceptionHandler(new SilentExceptionHandler());
         this.connection = factory.newConnection();
         this.channel = connection.createChannel();

@@ -7,6 +7,7 @@ import com.rabbitmq.client.ConnectionFactory;
 import com.rabbitmq.client.ShutdownSignalException;
 import io.sluicemq.campaign.noisy.ExhaustionPlan.Noise;
 import io.sluicemq.campaign.noisy.WorkloadClients.ClientTask;
+import io.sluicemq.testkit.TestDeadline;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
@@ -281,7 +282,7 @@ final class ExhaustionWorkload {
         factory.setPort(broker.port());
         factory.setUsername(user);
         factory.setPassword(user);
-        factory.setHandshakeTimeout(60_000);
+        factory.setHandshakeTimeout(TestDeadline.MILLIS);
         factory.setAutomaticRecoveryEnabled(false);
         return factory.newConnection(name);
     }

@@ -3,14 +3,13 @@ package io.sluicemq.campaign.noisy;
 import static io.sluicemq.harness.RawMqttClient.PUBACK;
 
 import io.sluicemq.harness.RawMqttClient;
+import io.sluicemq.testkit.TestDeadline;
 import java.io.IOException;
-import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 
 /** MQTT clients that exhaust what the protocol lets them grow. MQTT has no queues, and so no {@link ProtocolDriver}. */
 final class MqttNoise {
-    private static final Duration TIMEOUT = Duration.ofMinutes(2);
     private static final int WINDOW = 200;
     private static final int SUBSCRIBERS = 20;
 
@@ -21,7 +20,7 @@ final class MqttNoise {
         List<RawMqttClient> clients = new ArrayList<>();
         try {
             for (int i = 0; i <= SUBSCRIBERS; i++) {
-                clients.add(new RawMqttClient(port, 5, TIMEOUT));
+                clients.add(new RawMqttClient(port, 5, TestDeadline.DURATION));
                 clients.getLast().connect("", true, "", null, virtualHost + ":guest", "guest");
                 if (i < SUBSCRIBERS) {
                     clients.getLast().subscribe(i == 0 ? "blocked" : "flood", i % 3, "");

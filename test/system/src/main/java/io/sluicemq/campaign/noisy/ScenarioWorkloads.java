@@ -3,6 +3,7 @@ package io.sluicemq.campaign.noisy;
 import io.sluicemq.campaign.noisy.ProtocolDriver.Outcome;
 import io.sluicemq.campaign.noisy.ProtocolDriver.ReceivedMessage;
 import io.sluicemq.campaign.noisy.ProtocolDriver.SessionMode;
+import io.sluicemq.testkit.ShortWait;
 import jakarta.jms.BytesMessage;
 import jakarta.jms.ConnectionFactory;
 import jakarta.jms.JMSContext;
@@ -251,7 +252,7 @@ record ScenarioWorkloads(WorkloadClients clients, ClientProtocol protocol) {
      */
     private boolean isBlocked(CountDownLatch done, String holder) throws InterruptedException {
         Pattern explanation = Pattern.compile("\"holders\":\\[[^]]*" + holder);
-        while (!done.await(500, TimeUnit.MILLISECONDS)) {
+        while (!done.await(ShortWait.millis(500), TimeUnit.MILLISECONDS)) {
             if (clients.idleTime().compareTo(BLOCKED_AFTER) > 0 && explanation.matcher(clients.why()).find()) {
                 return true;
             }

@@ -1,6 +1,7 @@
 package io.sluicemq.campaign.noisy;
 
 import io.sluicemq.harness.StompClient;
+import io.sluicemq.testkit.TestDeadline;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.time.Duration;
@@ -22,7 +23,7 @@ final class StompDriver implements ProtocolDriver {
     private String lastId;
 
     StompDriver(int port, String virtualHost, SessionMode mode, int prefetch) throws IOException {
-        this.client = new StompClient(port, Duration.ofMinutes(10), "host", virtualHost, "login", "guest", "passcode",
+        this.client = new StompClient(port, TestDeadline.WORKLOAD, "host", virtualHost, "login", "guest", "passcode",
                 "guest");
         this.mode = mode;
         this.prefetch = prefetch;

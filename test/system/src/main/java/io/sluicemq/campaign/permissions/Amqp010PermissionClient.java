@@ -2,6 +2,7 @@ package io.sluicemq.campaign.permissions;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
+import io.sluicemq.testkit.TestDeadline;
 import java.util.Map;
 import java.util.concurrent.ConcurrentLinkedQueue;
 import org.apache.qpid.client.AMQConnectionURL;
@@ -60,7 +61,7 @@ final class Amqp010PermissionClient extends ExchangeModelClient implements Sessi
     }
 
     private void sync() {
-        session.sync(TIMEOUT_MILLIS);
+        session.sync(TestDeadline.MILLIS);
         if (refusal != null) {
             throw refusal;
         }

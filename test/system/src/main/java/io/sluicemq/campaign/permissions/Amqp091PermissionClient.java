@@ -9,6 +9,7 @@ import com.rabbitmq.client.ConnectionFactory;
 import com.rabbitmq.client.GetResponse;
 import io.sluicemq.campaign.SilentExceptionHandler;
 import io.sluicemq.campaign.permissions.PermissionModel.Violation;
+import io.sluicemq.testkit.TestDeadline;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -54,7 +55,7 @@ final class Amqp091PermissionClient extends ExchangeModelClient {
             factory.setUsername(user.name());
             factory.setPassword(PermissionRound.PASSWORD);
             factory.setAutomaticRecoveryEnabled(false);
-            factory.setChannelRpcTimeout(TIMEOUT_MILLIS);
+            factory.setChannelRpcTimeout(TestDeadline.MILLIS);
             factory.setExceptionHandler(new SilentExceptionHandler());
             connection = factory.newConnection();
         }
@@ -99,7 +100,7 @@ final class Amqp091PermissionClient extends ExchangeModelClient {
         AMQP.BasicProperties properties =
                 new AMQP.BasicProperties.Builder().contentType("text/plain").headers(headers).userId(userId).build();
         channel.basicPublish(exchange, key, properties, body.getBytes(UTF_8));
-        channel.waitForConfirms(TIMEOUT_MILLIS);
+        channel.waitForConfirms(TestDeadline.MILLIS);
     }
 
     @Override

@@ -3,13 +3,13 @@ package io.sluicemq.campaign.permissions;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import io.sluicemq.campaign.permissions.PermissionModel.Violation;
+import io.sluicemq.testkit.TestDeadline;
 import java.io.IOException;
 import java.net.URI;
 import java.net.URLEncoder;
 import java.net.http.HttpClient;
 import java.net.http.HttpRequest;
 import java.net.http.HttpResponse;
-import java.time.Duration;
 import java.util.Base64;
 import java.util.HashMap;
 import java.util.List;
@@ -64,7 +64,7 @@ final class HttpPermissionClient extends ExchangeModelClient {
     JsonNode call(String method, String path, Map<String, Object> body) throws IOException, InterruptedException {
         String login = user.name() + ":" + PermissionRound.PASSWORD;
         HttpResponse<String> response = client.send(HttpRequest.newBuilder(URI.create(round.api() + path))
-                .timeout(Duration.ofMillis(TIMEOUT_MILLIS))
+                .timeout(TestDeadline.DURATION)
                 .header("Authorization", "Basic " + Base64.getEncoder().encodeToString(login.getBytes(UTF_8)))
                 .header("Content-Type", "application/json")
                 .method(method, body == null

@@ -3,6 +3,7 @@ package io.sluicemq.campaign.permissions;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import io.sluicemq.campaign.permissions.PermissionModel.Violation;
+import io.sluicemq.testkit.TestDeadline;
 import jakarta.jms.BytesMessage;
 import jakarta.jms.Connection;
 import jakarta.jms.ConnectionFactory;
@@ -76,7 +77,7 @@ final class JmsPermissionClient extends PermissionClient {
         String server = PermissionRound.HOST + ":" + round.port();
         factory = switch (library) {
             case QPID -> new JmsConnectionFactory("amqp://" + server + "?amqp.saslMechanisms=PLAIN,ANONYMOUS"
-                    + "&jms.forceSyncSend=true&jms.prefetchPolicy.all=0&jms.requestTimeout=" + TIMEOUT_MILLIS);
+                    + "&jms.forceSyncSend=true&jms.prefetchPolicy.all=0&jms.requestTimeout=" + TestDeadline.MILLIS);
             case ARTEMIS -> new ActiveMQConnectionFactory(
                     "tcp://" + server + "?blockOnNonDurableSend=true&useTopologyForLoadBalancing=false");
             case ACTIVEMQ -> new org.apache.activemq.ActiveMQConnectionFactory("tcp://" + server

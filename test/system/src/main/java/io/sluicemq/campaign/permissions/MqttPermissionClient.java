@@ -7,8 +7,8 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import io.sluicemq.harness.RawMqttClient;
 import io.sluicemq.harness.RawMqttClient.Packet;
 import io.sluicemq.harness.RawMqttClient.Will;
+import io.sluicemq.testkit.TestDeadline;
 import java.io.IOException;
-import java.time.Duration;
 import java.util.List;
 
 /** MQTT 5, with one subscription at a time. All users try the same client IDs. */
@@ -46,7 +46,7 @@ final class MqttPermissionClient extends PermissionClient {
 
     private void open(String id, Will will) throws IOException {
         close();
-        RawMqttClient next = new RawMqttClient(round.port(), 5, Duration.ofMillis(TIMEOUT_MILLIS));
+        RawMqttClient next = new RawMqttClient(round.port(), 5, TestDeadline.DURATION);
         try {
             next.connect(id, true, "", will, user.name(), PermissionRound.PASSWORD);
             client = next;

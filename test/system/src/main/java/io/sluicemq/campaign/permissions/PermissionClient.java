@@ -11,8 +11,6 @@ abstract class PermissionClient {
         void run() throws Exception;
     }
 
-    static final int TIMEOUT_MILLIS = 30_000;
-
     /** The most messages that one operation receives. */
     static final int BATCH = 8;
 

@@ -3,6 +3,7 @@ package io.sluicemq.campaign.permissions;
 import io.sluicemq.harness.BrokerProcess;
 import io.sluicemq.security.HashedPassword;
 import io.sluicemq.testkit.FileTrees;
+import io.sluicemq.testkit.ShortWait;
 import java.io.IOException;
 import java.io.PrintStream;
 import java.net.InetSocketAddress;
@@ -82,7 +83,7 @@ public final class ReconnectCampaign implements Callable<Integer> {
                 IntStream.rangeClosed(1, clients).forEach(
                         i -> threads.submit(() -> connectWithRetries(broker.port(), i, passwords.get(i), deadline)));
                 threads.shutdown();
-                while (!threads.awaitTermination(20, TimeUnit.MILLISECONDS)) {
+                while (!threads.awaitTermination(ShortWait.millis(20), TimeUnit.MILLISECONDS)) {
                     long before = System.nanoTime();
                     send(bystander);
                     slowest = Math.max(slowest, TimeUnit.NANOSECONDS.toMillis(System.nanoTime() - before));
@@ -119,7 +120,7 @@ public final class ReconnectCampaign implements Callable<Integer> {
         Socket socket = new Socket();
         try {
             socket.connect(new InetSocketAddress(PermissionRound.HOST, port), 10_000);
-            socket.setSoTimeout(10_000);
+            socket.setSoTimeout(ShortWait.millis(10_000));
             exchange(socket, "CONNECT\naccept-version:1.2\nlogin:d" + user + "\npasscode:" + password, "CONNECTED");
         } catch (IOException e) {
             socket.close();

@@ -1,6 +1,7 @@
 package io.sluicemq.campaign.permissions;
 
 import io.sluicemq.harness.StompClient;
+import io.sluicemq.testkit.TestDeadline;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -57,7 +58,7 @@ final class StompPermissionClient extends PermissionClient {
         if (client == null || client.failure().isDone()) {
             drain();
             close();
-            client = new StompClient(round.port(), Duration.ofMillis(TIMEOUT_MILLIS), "login", user.name(), "passcode",
+            client = new StompClient(round.port(), TestDeadline.DURATION, "login", user.name(), "passcode",
                     PermissionRound.PASSWORD);
         }
     }

@@ -7,6 +7,7 @@ import io.sluicemq.broker.observe.metrics.BrokerCounters;
 import io.sluicemq.broker.settings.SlowConsumerPolicy;
 import io.sluicemq.harness.EmbeddedBroker;
 import io.sluicemq.server.SlowConsumerOptions;
+import io.sluicemq.testkit.TestDeadline;
 import java.io.IOException;
 import java.io.PrintStream;
 import java.time.Duration;
@@ -35,7 +36,6 @@ public final class SlowConsumersCampaign implements Callable<Integer> {
     private static final int FAST_PREFETCH = 500;
     private static final int SLOW_PREFETCH = 10;
     private static final int SAMPLES = 8;
-    private static final long TIMEOUT_MILLIS = 30_000;
 
     @Option(names = "--policies", split = ",", defaultValue = "delete,cycle,flow,notify",
             description = "Policies to run (default: ${DEFAULT-VALUE}).")
@@ -248,7 +248,7 @@ public final class SlowConsumersCampaign implements Callable<Integer> {
         }
 
         private void await(String description, BooleanSupplier condition) throws InterruptedException {
-            long end = System.nanoTime() + TimeUnit.MILLISECONDS.toNanos(TIMEOUT_MILLIS);
+            long end = System.nanoTime() + TestDeadline.NANOS;
             while (!condition.getAsBoolean()) {
                 if (System.nanoTime() > end) {
                     expect(false, description);

@@ -8,6 +8,7 @@ import com.rabbitmq.client.MessageProperties;
 import com.rabbitmq.client.ShutdownSignalException;
 import io.sluicemq.crash.CrashLoadClient;
 import io.sluicemq.testkit.ClusterHistory;
+import io.sluicemq.testkit.TestDeadline;
 import java.io.IOException;
 import java.util.List;
 import java.util.concurrent.BlockingQueue;
@@ -46,7 +47,7 @@ final class Amqp091HistoryClient implements HistoryClient {
         for (byte[] body : bodies) {
             confirming.basicPublish(EXCHANGE, queue, MessageProperties.PERSISTENT_BASIC, body);
         }
-        boolean accepted = confirming.waitForConfirms(ClusterProcesses.TIMEOUT.toMillis());
+        boolean accepted = confirming.waitForConfirms(TestDeadline.MILLIS);
         ClusterHistory.check(accepted, "a publish was rejected", queue);
     }
 

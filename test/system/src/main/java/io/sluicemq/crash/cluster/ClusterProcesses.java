@@ -9,6 +9,7 @@ import io.sluicemq.testkit.ChildJvm;
 import io.sluicemq.testkit.ClusterHistory;
 import io.sluicemq.testkit.FreePorts;
 import io.sluicemq.testkit.TestCertificates;
+import io.sluicemq.testkit.TestDeadline;
 import java.io.IOException;
 import java.lang.management.ManagementFactory;
 import java.nio.file.Files;
@@ -30,8 +31,6 @@ final class ClusterProcesses implements AutoCloseable {
 
     /** A single broker beside the cluster. Only {@link #start} starts it. */
     static final String REMOTE = "remote";
-
-    static final Duration TIMEOUT = Duration.ofSeconds(90);
 
     private static final int PORTS_PER_NODE = 4;
     private static final String COMMON_SETTINGS = """
@@ -199,7 +198,7 @@ final class ClusterProcesses implements AutoCloseable {
     void stop(String node) throws IOException, InterruptedException {
         ChildJvm process = processes.get(node);
         process.terminate();
-        boolean exited = process.awaitExit(TIMEOUT.multipliedBy(3)); // it may be writing an AOT cache
+        boolean exited = process.awaitExit(TestDeadline.WORKLOAD); // it may be writing an AOT cache
         ClusterHistory.check(exited && process.exitCode() == 0, "no clean shutdown", node);
         processes.remove(node);
     }
@@ -210,7 +209,8 @@ final class ClusterProcesses implements AutoCloseable {
         ChildJvm process = processes.remove(node);
         try (process) {
             fault.call();
-            ClusterHistory.check(process.awaitExit(TIMEOUT) && process.exitCode() != 0, "no exit with an error", node);
+            ClusterHistory.check(process.awaitExit(TestDeadline.DURATION) && process.exitCode() != 0,
+                    "no exit with an error", node);
         }
         ClusterHistory.check(Files.readString(log(node)).contains(reason), "the log lacks '" + reason + "'", node);
         Files.move(log(node), directory.resolve(node + "-" + process.pid() + ".log"));
@@ -293,7 +293,7 @@ final class ClusterProcesses implements AutoCloseable {
     /** Waits until the condition returns true instead of false or throwing. */
     void await(String expectation, Callable<Boolean> condition) throws InterruptedException {
         Throwable last = null;
-        for (long start = System.nanoTime(); System.nanoTime() - start < TIMEOUT.toNanos(); Thread.sleep(100)) {
+        for (long start = System.nanoTime(); System.nanoTime() - start < TestDeadline.NANOS; Thread.sleep(100)) {
             if (violation.get() != null) {
                 throw new AssertionError(violation.get());
             }

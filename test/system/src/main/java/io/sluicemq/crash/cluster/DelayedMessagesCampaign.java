@@ -10,6 +10,7 @@ import io.sluicemq.harness.BrokerUnderTest;
 import io.sluicemq.harness.RealClients;
 import io.sluicemq.testkit.ClusterHistory;
 import io.sluicemq.testkit.FileTrees;
+import io.sluicemq.testkit.TestDeadline;
 import java.nio.ByteBuffer;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -138,7 +139,7 @@ public final class DelayedMessagesCampaign implements Callable<Integer> {
                         new BasicProperties.Builder().deliveryMode(2).headers(Map.of("x-delay", delayMillis)).build(),
                         ByteBuffer.allocate(BODY_BYTES).putInt(number).array());
                 if (i % CONFIRM_BATCH == CONFIRM_BATCH - 1 || i == messages - 1) {
-                    channel.waitForConfirmsOrDie(ClusterProcesses.TIMEOUT.toMillis());
+                    channel.waitForConfirmsOrDie(TestDeadline.MILLIS);
                 }
             }
         }

@@ -11,6 +11,8 @@ import io.sluicemq.datadir.DataDirectoryBackup;
 import io.sluicemq.datadir.DataDirectoryRepair;
 import io.sluicemq.store.disk.DurableFiles;
 import io.sluicemq.testkit.ClusterHistory;
+import io.sluicemq.testkit.ShortWait;
+import io.sluicemq.testkit.TestDeadline;
 import java.io.IOException;
 import java.io.PrintWriter;
 import java.io.StringWriter;
@@ -89,7 +91,7 @@ final class DeviceScenario implements AutoCloseable {
             channel.basicPublish("", queue, MessageProperties.PERSISTENT_BASIC,
                     (text + " ".repeat(BODY_BYTES - text.length())).getBytes(UTF_8));
         }
-        channel.waitForConfirmsOrDie(ClusterProcesses.TIMEOUT.toMillis());
+        channel.waitForConfirmsOrDie(TestDeadline.MILLIS);
     }
 
     /** Advances the journal by half a segment of dead records, so that checkpoints and compaction proceed. */
@@ -117,11 +119,11 @@ final class DeviceScenario implements AutoCloseable {
         channel.queuePurge(BUSY);
         try {
             // An idle journal keeps the copies at its end, where no later write can replace their pages.
-            for (int i = 0; i < 30 && !broker.process(NODE).awaitExit(Duration.ofSeconds(2)); i++) {
+            for (int i = 0; i < 30 && !broker.process(NODE).awaitExit(ShortWait.of(Duration.ofSeconds(2))); i++) {
                 churn();
             }
         } catch (IOException | ShutdownSignalException e) {
-            broker.process(NODE).awaitExit(ClusterProcesses.TIMEOUT);
+            broker.process(NODE).awaitExit(TestDeadline.DURATION);
         }
         ClusterHistory.check(device.faults() == 1 && !broker.process(NODE).isAlive(), "no failed write", data);
         broker.kill(NODE);

@@ -5,6 +5,7 @@ import com.rabbitmq.client.Connection;
 import com.rabbitmq.client.MessageProperties;
 import io.sluicemq.crash.CrashLoadClient;
 import io.sluicemq.testkit.ClusterHistory;
+import io.sluicemq.testkit.TestDeadline;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
@@ -83,7 +84,7 @@ final class HolderProbe implements AutoCloseable {
         long minimum = confirmed.get();
         long length = channel.messageCount(QUEUE);
         channel.basicPublish("", QUEUE, MessageProperties.PERSISTENT_BASIC, new byte[0]);
-        channel.waitForConfirmsOrDie(ClusterProcesses.TIMEOUT.toMillis());
+        channel.waitForConfirmsOrDie(TestDeadline.MILLIS);
         ClusterHistory.check(length >= minimum, "a second or outdated holder serves vhost " + virtualHost,
                 "the counter is " + length + " through " + process + ", but " + minimum + " was confirmed");
         confirmed.accumulateAndGet(length + 1, Math::max);

@@ -7,6 +7,7 @@ import static io.sluicemq.harness.RawMqttClient.PUBLISH;
 import io.sluicemq.harness.RawMqttClient;
 import io.sluicemq.harness.RawMqttClient.Packet;
 import io.sluicemq.testkit.ClusterHistory;
+import io.sluicemq.testkit.TestDeadline;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;
@@ -24,7 +25,7 @@ final class MqttHistoryClient implements HistoryClient {
 
     /** Creates the session that the topic's subscriber resumes. */
     static void subscribe(int port, String topic) throws IOException {
-        try (var client = new RawMqttClient(port, 5, ClusterProcesses.TIMEOUT)) {
+        try (var client = new RawMqttClient(port, 5, TestDeadline.DURATION)) {
             client.connect(topic, false, KEEP_SESSION, null, null, null);
             ClusterHistory.check(client.subscribe(topic, QOS, "") == QOS, "the subscription was refused", topic);
             client.disconnect();
@@ -33,7 +34,7 @@ final class MqttHistoryClient implements HistoryClient {
 
     MqttHistoryClient(int port, String topic, boolean subscriber) throws IOException {
         this.topic = topic;
-        client = new RawMqttClient(port, subscriber ? 5 : 4, ClusterProcesses.TIMEOUT);
+        client = new RawMqttClient(port, subscriber ? 5 : 4, TestDeadline.DURATION);
         try {
             boolean present = client.connect(subscriber ? topic : "", !subscriber, KEEP_SESSION, null, null, null);
             ClusterHistory.check(present == subscriber, "a session was lost", topic);

@@ -11,6 +11,7 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import io.sluicemq.harness.RawMqttClient;
 import io.sluicemq.harness.RawMqttClient.Packet;
 import io.sluicemq.testkit.ClusterHistory;
+import io.sluicemq.testkit.ShortWait;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -34,7 +35,8 @@ final class MqttWorkload implements AutoCloseable {
     private static final int WINDOW = 16;
     private static final int MAX_BACKLOG = 2000;
     private static final int POLL_MILLIS = 100;
-    private static final Duration TIMEOUT = Duration.ofSeconds(20);
+    /** A frozen node never responds, and the client then tries another. */
+    private static final Duration ATTEMPT = ShortWait.of(Duration.ofSeconds(20));
 
     /** By QoS: the numbers of the last message that was sent, acknowledged and received. */
     private final AtomicLongArray sent = new AtomicLongArray(3);
@@ -91,7 +93,7 @@ final class MqttWorkload implements AutoCloseable {
 
     private RawMqttClient dial() throws IOException {
         List<Integer> all = ports.get();
-        return new RawMqttClient(all.get(ThreadLocalRandom.current().nextInt(all.size())), 5, TIMEOUT);
+        return new RawMqttClient(all.get(ThreadLocalRandom.current().nextInt(all.size())), 5, ATTEMPT);
     }
 
     /** @param inFlight each message's number by packet identifier, or 0 after its PUBREC */

@@ -9,6 +9,7 @@ import io.sluicemq.crash.CrashLoadClient;
 import io.sluicemq.crash.RotatingBacklog;
 import io.sluicemq.crash.StreamLedger;
 import io.sluicemq.crash.VerifiableBody;
+import io.sluicemq.testkit.TestDeadline;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.StandardOpenOption;
@@ -195,7 +196,7 @@ final class PowerCutWorkload implements AutoCloseable {
                             .headers(Map.of("_AMQ_DUPL_ID", queue + id));
                     channel.basicPublish("", queue, properties.build(), VerifiableBody.of(id, 100));
                 }
-                channel.waitForConfirmsOrDie(ClusterProcesses.TIMEOUT.toMillis());
+                channel.waitForConfirmsOrDie(TestDeadline.MILLIS);
                 confirmed += BATCH;
             }
         }

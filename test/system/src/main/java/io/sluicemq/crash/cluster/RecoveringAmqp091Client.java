@@ -9,6 +9,7 @@ import com.rabbitmq.client.MessageProperties;
 import com.rabbitmq.client.Recoverable;
 import com.rabbitmq.client.RecoveryListener;
 import io.sluicemq.crash.CrashLoadClient;
+import io.sluicemq.testkit.TestDeadline;
 import java.io.IOException;
 import java.util.List;
 import java.util.concurrent.BlockingQueue;
@@ -64,7 +65,7 @@ final class RecoveringAmqp091Client implements HistoryClient {
         (transactional ? transacted : confirming).basicPublish(EXCHANGE, queue, MessageProperties.PERSISTENT_BASIC,
                 body);
         if (!transactional) {
-            confirming.waitForConfirmsOrDie(ClusterProcesses.TIMEOUT.toMillis());
+            confirming.waitForConfirmsOrDie(TestDeadline.MILLIS);
             requireUninterrupted();
         }
     }

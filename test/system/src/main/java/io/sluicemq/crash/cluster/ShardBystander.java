@@ -4,6 +4,7 @@ import com.rabbitmq.client.Channel;
 import com.rabbitmq.client.Connection;
 import com.rabbitmq.client.MessageProperties;
 import io.sluicemq.crash.CrashLoadClient;
+import io.sluicemq.testkit.TestDeadline;
 import java.time.Duration;
 import java.util.Map;
 import java.util.concurrent.atomic.AtomicLong;
@@ -40,7 +41,7 @@ final class ShardBystander implements AutoCloseable {
                     .getMessageCount(); i < BACKLOG; i++) {
                 channel.basicPublish("", QUEUE, i % 2 == 0 ? MessageProperties.PERSISTENT_BASIC : null, BODY);
             }
-            channel.waitForConfirmsOrDie(ClusterProcesses.TIMEOUT.toMillis());
+            channel.waitForConfirmsOrDie(TestDeadline.MILLIS);
         }
         lastConfirmNanos = System.nanoTime();
         Thread.ofPlatform().daemon().name("bystander of " + virtualHost).start(this::run);
@@ -74,7 +75,7 @@ final class ShardBystander implements AutoCloseable {
         channel.confirmSelect();
         for (int i = 0; !closed; i++) {
             channel.basicPublish("", QUEUE, MessageProperties.PERSISTENT_BASIC, BODY);
-            channel.waitForConfirmsOrDie(ClusterProcesses.TIMEOUT.toMillis());
+            channel.waitForConfirmsOrDie(TestDeadline.MILLIS);
             longestGapNanos = longestGap().toNanos();
             lastConfirmNanos = System.nanoTime();
             if (i % MESSAGES_PER_LOGIN == 0) {

@@ -1,6 +1,7 @@
 package io.sluicemq.crash.cluster;
 
 import io.sluicemq.harness.StompClient;
+import io.sluicemq.testkit.TestDeadline;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -19,7 +20,7 @@ final class StompHistoryClient implements HistoryClient {
 
     StompHistoryClient(int port, String virtualHost, String queue) throws IOException {
         this.queue = queue;
-        client = new StompClient(port, ClusterProcesses.TIMEOUT, "heart-beat", "0,0", "host", virtualHost);
+        client = new StompClient(port, TestDeadline.DURATION, "heart-beat", "0,0", "host", virtualHost);
         client.write("BEGIN", new byte[0], "transaction", NAME);
     }
 

@@ -1,11 +1,11 @@
 package io.sluicemq.crash.cluster;
 
-import static io.sluicemq.crash.cluster.UpgradeWorkload.TIMEOUT_MILLIS;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.sluicemq.harness.JmsLibrary;
+import io.sluicemq.testkit.TestDeadline;
 import jakarta.jms.BytesMessage;
 import jakarta.jms.Connection;
 import jakarta.jms.InvalidDestinationException;
@@ -105,7 +105,7 @@ final class UpgradeJmsWorkload {
                 for (String text : List.of("m0", "m1")) {
                     expect(consumer, text);
                     byte[] body = new byte[large.length + 1];
-                    int length = ((BytesMessage) consumer.receive(TIMEOUT_MILLIS)).readBytes(body);
+                    int length = ((BytesMessage) consumer.receive(TestDeadline.MILLIS)).readBytes(body);
                     assertThat(Arrays.copyOf(body, length)).as("the large body of %s", library).isEqualTo(large);
                 }
                 if (library.supportsXa()) {
@@ -158,7 +158,7 @@ final class UpgradeJmsWorkload {
 
     private static void expect(MessageConsumer consumer, String... texts) throws JMSException {
         for (String text : texts) {
-            Message message = consumer.receive(TIMEOUT_MILLIS);
+            Message message = consumer.receive(TestDeadline.MILLIS);
             assertThat(message).as("%s for %s", text, consumer).isInstanceOf(TextMessage.class);
             assertThat(((TextMessage) message).getText()).as("the message for %s", consumer).isEqualTo(text);
             assertThat(message.getStringProperty("region")).isEqualTo("EU");

@@ -1,9 +1,9 @@
 package io.sluicemq.crash.cluster;
 
-import static io.sluicemq.crash.cluster.UpgradeWorkload.TIMEOUT_MILLIS;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.sluicemq.testkit.TestDeadline;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.BlockingQueue;
@@ -68,7 +68,7 @@ final class UpgradeMqttWorkload {
             options.setPassword("guest".toCharArray());
             options.setCleanSession(false);
             client = new MqttClient("tcp://127.0.0.1:" + port, clientId, new MemoryPersistence());
-            client.setTimeToWait(TIMEOUT_MILLIS);
+            client.setTimeToWait(TestDeadline.MILLIS);
             client.setCallback(this);
             client.connect(options);
         }
@@ -81,7 +81,7 @@ final class UpgradeMqttWorkload {
         void expect(String... messages) throws InterruptedException {
             List<String> actual = new ArrayList<>();
             while (actual.size() < messages.length && !actual.contains(null)) {
-                actual.add(received.poll(TIMEOUT_MILLIS, TimeUnit.MILLISECONDS));
+                actual.add(received.poll(TestDeadline.MILLIS, TimeUnit.MILLISECONDS));
             }
             assertThat(actual).as(client.getClientId()).containsExactlyInAnyOrder(messages);
         }

@@ -12,6 +12,7 @@ import com.rabbitmq.client.ConnectionFactory;
 import com.rabbitmq.client.GetResponse;
 import io.sluicemq.adminclient.AdminSocketClient;
 import io.sluicemq.harness.JmsLibrary;
+import io.sluicemq.testkit.TestDeadline;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;
@@ -27,8 +28,6 @@ import tools.jackson.databind.node.ObjectNode;
 
 /** Writes every kind of durable state in rounds 0 and 1, and verifies it after an upgrade. */
 final class UpgradeWorkload {
-
-    static final long TIMEOUT_MILLIS = 30_000;
 
     /** The argument is the port of the linked broker. */
     static final String CONFIG = """
@@ -301,7 +300,7 @@ final class UpgradeWorkload {
                     (_, message) -> received.add(new String(message.getBody(), UTF_8)), _ -> {});
             long tag = 0;
             for (String text : texts) {
-                assertThat(received.poll(TIMEOUT_MILLIS, TimeUnit.MILLISECONDS)).as(queue).isEqualTo(text);
+                assertThat(received.poll(TestDeadline.MILLIS, TimeUnit.MILLISECONDS)).as(queue).isEqualTo(text);
                 if (++tag == texts.size() || received.isEmpty()) {
                     channel.basicAck(tag, true);
                 }
@@ -329,7 +328,7 @@ final class UpgradeWorkload {
     private static void send(Channel channel, String exchange, String key, String text, Map<String, Object> headers)
             throws Exception {
         channel.basicPublish(exchange, key, persistent().headers(headers).build(), text.getBytes(UTF_8));
-        channel.waitForConfirmsOrDie(TIMEOUT_MILLIS);
+        channel.waitForConfirmsOrDie(TestDeadline.MILLIS);
     }
 
     private static Channel confirming(Connection connection) throws IOException {
@@ -349,7 +348,7 @@ final class UpgradeWorkload {
         factory.setUsername(user);
         factory.setPassword(user);
         factory.setVirtualHost(virtualHost);
-        factory.setHandshakeTimeout((int) (2 * TIMEOUT_MILLIS));
+        factory.setHandshakeTimeout(TestDeadline.MILLIS);
         factory.setAutomaticRecoveryEnabled(false);
         return factory.newConnection();
     }

@@ -9,6 +9,7 @@ import io.sluicemq.campaign.PairedRatio;
 import io.sluicemq.harness.BrokerJvm;
 import io.sluicemq.testkit.FileTrees;
 import io.sluicemq.testkit.TestCertificates;
+import io.sluicemq.testkit.TestDeadline;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -146,7 +147,7 @@ final class StandbyCostMeasurement {
         long sent = 0;
         for (int batch = 0; System.nanoTime() - start < forSeconds * 1e9; batch++) {
             Channel channel = producers[batch % producers.length];
-            channel.waitForConfirmsOrDie(60_000);
+            channel.waitForConfirmsOrDie(TestDeadline.MILLIS);
             for (int i = 0; i < BATCH; i++) {
                 channel.basicPublish("", "rate", MessageProperties.PERSISTENT_BASIC, body);
             }
@@ -154,7 +155,7 @@ final class StandbyCostMeasurement {
             LockSupport.parkNanos(sent * 1_000_000_000 / perSecond - (System.nanoTime() - start));
         }
         for (Channel channel : producers) {
-            channel.waitForConfirmsOrDie(60_000);
+            channel.waitForConfirmsOrDie(TestDeadline.MILLIS);
         }
         return sent;
     }

@@ -10,6 +10,7 @@ import io.sluicemq.harness.RealClients;
 import io.sluicemq.testkit.ChildJvm;
 import io.sluicemq.testkit.FileTrees;
 import io.sluicemq.testkit.FreePorts;
+import io.sluicemq.testkit.TestDeadline;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -25,8 +26,6 @@ import tools.jackson.databind.JsonNode;
 final class StandbySite implements AutoCloseable {
 
     static final int MAX_NODES = 3;
-
-    private static final Duration TIMEOUT = Duration.ofSeconds(120);
 
     /** The ports for clients, for a standby, and the three of a cluster. */
     private static final int PORTS_PER_NODE = 5;
@@ -130,7 +129,7 @@ final class StandbySite implements AutoCloseable {
 
     Connection connect() throws IOException, TimeoutException {
         ConnectionFactory factory = RealClients.rabbitMq(BrokerUnderTest.at(firstPort));
-        factory.setHandshakeTimeout((int) TIMEOUT.toMillis());
+        factory.setHandshakeTimeout(TestDeadline.MILLIS);
         return factory.newConnection();
     }
 
@@ -170,7 +169,7 @@ final class StandbySite implements AutoCloseable {
 
     private void await(String expectation, Callable<Boolean> condition) throws InterruptedException {
         Exception last = null;
-        for (long start = System.nanoTime(); System.nanoTime() - start < TIMEOUT.toNanos(); Thread.sleep(100)) {
+        for (long start = System.nanoTime(); System.nanoTime() - start < TestDeadline.NANOS; Thread.sleep(100)) {
             requireAlive();
             try {
                 if (condition.call()) {

@@ -7,6 +7,7 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import com.rabbitmq.client.Channel;
 import com.rabbitmq.client.Connection;
 import com.rabbitmq.client.GetResponse;
+import io.sluicemq.testkit.TestDeadline;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.Arrays;
@@ -33,7 +34,6 @@ import java.util.stream.IntStream;
  */
 final class StandbyWorkload {
 
-    private static final long TIMEOUT_MILLIS = 60_000;
     private static final int BULK_BATCH = 8;
 
     private final int round;
@@ -60,7 +60,7 @@ final class StandbyWorkload {
         confirmed.queueDeclare("rounds", true, false, false, null);
         confirmed.confirmSelect();
         confirmed.basicPublish("", "rounds", PERSISTENT_BASIC, body(round));
-        confirmed.waitForConfirmsOrDie(TIMEOUT_MILLIS);
+        confirmed.waitForConfirmsOrDie(TestDeadline.MILLIS);
         Channel transacted = connections.getFirst().createChannel();
         transacted.txSelect();
         Channel bulk = connections.getLast().createChannel();
@@ -94,7 +94,7 @@ final class StandbyWorkload {
         stepMillis.add(System.currentTimeMillis());
         confirmed.basicPublish("", queue("single"), PERSISTENT_BASIC, body(number));
         confirmed.basicPublish("", queue("transient"), BASIC, body(number));
-        confirmed.waitForConfirmsOrDie(TIMEOUT_MILLIS);
+        confirmed.waitForConfirmsOrDie(TestDeadline.MILLIS);
         stepMillis.add(System.currentTimeMillis());
         if (number % 2 == 0) {
             GetResponse oldest = transacted.basicGet(queue("right"), false);
@@ -109,7 +109,7 @@ final class StandbyWorkload {
         for (int i = 0; i < BULK_BATCH; i++) {
             channel.basicPublish("", queue("bulk"), PERSISTENT_BASIC, bulkBody(batchMillis.size() * BULK_BATCH + i));
         }
-        channel.waitForConfirmsOrDie(TIMEOUT_MILLIS);
+        channel.waitForConfirmsOrDie(TestDeadline.MILLIS);
         return batchMillis.add(System.currentTimeMillis());
     }
 
@@ -131,7 +131,7 @@ final class StandbyWorkload {
     /** Waits for the clients, whose site must have been killed or fenced. */
     void awaitEnd() throws InterruptedException {
         for (Thread thread : threads) {
-            thread.join(2 * TIMEOUT_MILLIS);
+            thread.join(2 * TestDeadline.MILLIS);
             require(!thread.isAlive(), "the old site still serves a client");
         }
         connections.forEach(each -> each.abort(1_000));
@@ -190,7 +190,7 @@ final class StandbyWorkload {
         channel.basicConsume(queue(name), true, (_, delivery) -> deliveries.add(delivery.getBody()), _ -> {});
         List<byte[]> bodies = new ArrayList<>();
         while (bodies.size() < count) {
-            byte[] body = deliveries.poll(TIMEOUT_MILLIS, TimeUnit.MILLISECONDS);
+            byte[] body = deliveries.poll(TestDeadline.MILLIS, TimeUnit.MILLISECONDS);
             require(body != null, name + " has delivered " + bodies.size() + " of " + count + " messages");
             bodies.add(body);
         }

@@ -3,6 +3,7 @@ package io.sluicemq.hostile.large;
 import io.sluicemq.harness.RawAmqp10Client;
 import io.sluicemq.protocol.amqp10.codec.Amqp10TestFrames;
 import io.sluicemq.protocol.amqp10.codec.Amqp10TestFrames.Frame;
+import io.sluicemq.testkit.TestDeadline;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.Arrays;
@@ -34,7 +35,6 @@ final class Amqp10MixedSizeClient implements MixedSizeClient {
     private static final int SMALL_BYTES = 100;
     private static final int PART_BYTES = 60_000;
     private static final int CREDIT = 1_000_000_000;
-    private static final int TIMEOUT_SECONDS = 60;
 
     private final RawAmqp10Client peer;
     private final Object writeLock = new Object();
@@ -145,8 +145,8 @@ final class Amqp10MixedSizeClient implements MixedSizeClient {
 
     @Override
     public void sendSmall(long number) throws IOException, InterruptedException {
-        if (!credit.tryAcquire(TIMEOUT_SECONDS, TimeUnit.SECONDS)) {
-            throw new IOException("no credit for small messages for " + TIMEOUT_SECONDS + " s");
+        if (!credit.tryAcquire(TestDeadline.SECONDS, TimeUnit.SECONDS)) {
+            throw new IOException("no credit for small messages for " + TestDeadline.SECONDS + " s");
         }
         byte[] body = ByteBuffer.allocate(SMALL_BYTES).putLong(SMALL_BYTES - Long.BYTES, number).array();
         send(Amqp10TestFrames.frame(

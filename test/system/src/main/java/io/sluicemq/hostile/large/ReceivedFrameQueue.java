@@ -1,5 +1,6 @@
 package io.sluicemq.hostile.large;
 
+import io.sluicemq.testkit.TestDeadline;
 import java.io.IOException;
 import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.LinkedBlockingQueue;
@@ -8,8 +9,6 @@ import java.util.concurrent.TimeUnit;
 /** Passes frames from a connection's reader thread to the thread that handles large messages. */
 final class ReceivedFrameQueue<F> {
 
-    private static final int TIMEOUT_SECONDS = 60;
-
     private final BlockingQueue<F> frames = new LinkedBlockingQueue<>();
 
     void add(F frame) {
@@ -17,9 +16,9 @@ final class ReceivedFrameQueue<F> {
     }
 
     F take() throws IOException, InterruptedException {
-        F frame = frames.poll(TIMEOUT_SECONDS, TimeUnit.SECONDS);
+        F frame = frames.poll(TestDeadline.SECONDS, TimeUnit.SECONDS);
         if (frame == null) {
-            throw new IOException("no frame received within " + TIMEOUT_SECONDS + " s");
+            throw new IOException("no frame received within " + TestDeadline.SECONDS + " s");
         }
         return frame;
     }

@@ -1,5 +1,6 @@
 package io.sluicemq.hostile.large;
 
+import io.sluicemq.testkit.TestDeadline;
 import jakarta.jms.Message;
 import jakarta.jms.Session;
 import java.io.InputStream;
@@ -54,7 +55,7 @@ enum StreamingClient {
                 OutputStream out = message.durable(true).body();
                 body.transferTo(out);
                 out.close(); // only after a complete body, because this ends the delivery
-                message.tracker().awaitAccepted(OUTCOME_SECONDS, TimeUnit.SECONDS);
+                message.tracker().awaitAccepted(TestDeadline.SECONDS, TimeUnit.SECONDS);
             }
         }
 
@@ -78,7 +79,6 @@ enum StreamingClient {
     };
 
     private static final String USER = "guest";
-    private static final int OUTCOME_SECONDS = 120;
 
     /** Sends a persistent message and waits for its confirm. */
     abstract void send(int port, String queue, InputStream body) throws Exception;

@@ -7,6 +7,7 @@ import static org.awaitility.Awaitility.await;
 import io.sluicemq.harness.BrokerProcess;
 import io.sluicemq.hostile.large.GeneratedBody.Checksum;
 import io.sluicemq.testkit.FreePorts;
+import io.sluicemq.testkit.TestDeadline;
 import java.io.File;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -31,7 +32,6 @@ final class StreamingScenario implements AutoCloseable {
     }
 
     private static final String QUEUE = "films";
-    private static final Duration TIMEOUT = Duration.ofMinutes(5);
     private static final Duration QUIET = Duration.ofSeconds(2);
     private static final int NODES = 3;
     private static final int PORTS_PER_NODE = 4;
@@ -73,7 +73,8 @@ final class StreamingScenario implements AutoCloseable {
         String sent = send(port(0));
         broker.restart();
         assertThatException().as("a delivery by a killed broker")
-                .isThrownBy(() -> client.receive(port(0), QUEUE, TIMEOUT, new Checksum(bytes / 2, broker::kill)));
+                .isThrownBy(() -> client.receive(port(0), QUEUE, TestDeadline.WORKLOAD,
+                        new Checksum(bytes / 2, broker::kill)));
         broker.restart();
         return receiveOnce(port(0), sent);
     }
@@ -86,7 +87,7 @@ final class StreamingScenario implements AutoCloseable {
                 """.formatted(QUEUE, port(1)));
         String sent = send(port(0));
         BrokerProcess target = start(1, "storage: {segment-size: 8MiB}");
-        await().atMost(TIMEOUT).pollInterval(Duration.ofMillis(10)).until(() -> diskBytes(1) > bytes / 2);
+        await().atMost(TestDeadline.WORKLOAD).pollInterval(Duration.ofMillis(10)).until(() -> diskBytes(1) > bytes / 2);
         target.restart();
         receiveOnce(port(1), sent);
         assertThat(source.counters()).contains("readyMessages=0,", "unsettledMessages=0,");
@@ -115,7 +116,7 @@ final class StreamingScenario implements AutoCloseable {
         int leader = Integer.parseInt(brokers.get(1).leader().substring(1));
         brokers.get(leader).kill();
         int survivor = (leader + 1) % NODES;
-        await().atMost(TIMEOUT).until(
+        await().atMost(TestDeadline.WORKLOAD).until(
                 () -> brokers.get(survivor).leader(), next -> next.matches("n\\d") && !next.equals("n" + leader));
         return receiveOnce(port(survivor), sent);
     }
@@ -145,7 +146,7 @@ final class StreamingScenario implements AutoCloseable {
 
     private String receiveOnce(int port, String sent) throws Exception {
         Checksum received = new Checksum();
-        assertThat(client.receive(port, QUEUE, TIMEOUT, received)).as("the message arrives").isTrue();
+        assertThat(client.receive(port, QUEUE, TestDeadline.WORKLOAD, received)).as("the message arrives").isTrue();
         assertThat(received).hasToString(sent);
         assertThat(client.receive(port, QUEUE, QUIET, new Checksum())).as("a second message arrives").isFalse();
         return sent;

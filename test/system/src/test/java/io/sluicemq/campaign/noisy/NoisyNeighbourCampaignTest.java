@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import io.sluicemq.campaign.noisy.ProtocolDriver.SessionMode;
 import io.sluicemq.harness.BrokerProcess;
 import io.sluicemq.testkit.ChildJvm;
+import io.sluicemq.testkit.TestDeadline;
 import java.time.Duration;
 import java.util.List;
 import org.junit.jupiter.api.AfterAll;
@@ -25,8 +26,6 @@ import org.junit.jupiter.params.provider.CsvSource;
 @Execution(ExecutionMode.SAME_THREAD)
 @Tag("full")
 class NoisyNeighbourCampaignTest {
-
-    private static final Duration TIMEOUT = Duration.ofSeconds(60);
 
     /** Connections, journal buffers and lazily loaded classes are not message memory. */
     private static final long TOLERANCE_BYTES = 3 << 20;
@@ -65,7 +64,7 @@ class NoisyNeighbourCampaignTest {
         "SCHEDULED, AMQP10, 500, 60000, 0"})
     void shouldAccountForTheLiveHeap(MessageState state, ClientProtocol protocol, int count, int bodyBytes, int headers)
             throws Exception {
-        new WorkloadRunner(TIMEOUT, TIMEOUT, PROTOCOLS).run(broker, clients -> {
+        new WorkloadRunner(TestDeadline.DURATION, TestDeadline.DURATION, PROTOCOLS).run(broker, clients -> {
             String topic = state + "-" + protocol;
             clients.declareSubscriptions(topic, state == MessageState.FANNED_OUT ? 50 : 1);
             long baseline = broker.liveHeapBytes();
@@ -114,7 +113,7 @@ class NoisyNeighbourCampaignTest {
     @ParameterizedTest
     @CsvSource({"14", "17"})
     void shouldServeBystandersDuringARandomWorkload(long seed) throws Exception {
-        new WorkloadRunner(TIMEOUT, TIMEOUT, PROTOCOLS).run(broker,
+        new WorkloadRunner(TestDeadline.DURATION, TestDeadline.DURATION, PROTOCOLS).run(broker,
                 clients -> new RandomNoisyWorkload(WorkloadPlan.of(seed, PROTOCOLS), 160 << 20, clients).run());
     }
 
@@ -122,7 +121,8 @@ class NoisyNeighbourCampaignTest {
     @Test
     @Order(Integer.MAX_VALUE)
     void shouldDetectADelayedBystander() {
-        assertThatThrownBy(() -> new WorkloadRunner(Duration.ZERO, TIMEOUT, PROTOCOLS).run(broker, _ -> {}))
+        assertThatThrownBy(
+                () -> new WorkloadRunner(Duration.ZERO, TestDeadline.DURATION, PROTOCOLS).run(broker, _ -> {}))
                 .hasMessageContaining("waited more than 0 ms");
     }
 }

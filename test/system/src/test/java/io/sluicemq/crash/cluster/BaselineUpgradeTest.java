@@ -4,10 +4,8 @@ import io.sluicemq.crash.cluster.UpgradeCampaign.UpgradeRun;
 import io.sluicemq.crash.cluster.UpgradeCampaign.UpgradeScenario;
 import java.nio.file.Path;
 import java.time.Duration;
-import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
-import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
@@ -24,7 +22,6 @@ class BaselineUpgradeTest {
     @ParameterizedTest
     @Tag("extended")
     @EnumSource(names = {"SINGLE_BACKUP", "SHARDS_KILL", "CLUSTER_KILL"})
-    @Timeout(value = 5, unit = TimeUnit.MINUTES)
     void shouldKeepEverything(UpgradeScenario scenario, @TempDir Path directory) throws Exception {
         try (var processes = ClusterProcesses.direct(directory, Duration.ofSeconds(5))) {
             new UpgradeRun(scenario, processes, directory, UpgradeCampaign.SAVED_BACKLOGS.get(scenario)).runSaved();

@@ -3,6 +3,7 @@ package io.sluicemq.crash.cluster;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.sluicemq.testkit.TestDeadline;
 import java.io.ByteArrayOutputStream;
 import java.io.PrintStream;
 import org.junit.jupiter.api.Tag;
@@ -14,7 +15,7 @@ import picocli.CommandLine;
 @Tag("extended")
 class ClusterFaultCampaignTest {
     @Test
-    @Timeout(400)
+    @Timeout(TestDeadline.WORKLOAD_SECONDS)
     void shouldLoseNothingAcrossFaults() {
         var printed = new ByteArrayOutputStream();
 

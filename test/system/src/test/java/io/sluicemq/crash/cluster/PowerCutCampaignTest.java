@@ -5,9 +5,9 @@ import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import io.sluicemq.testkit.Checkout;
 import io.sluicemq.testkit.ChildJvm;
+import io.sluicemq.testkit.TestDeadline;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.time.Duration;
 import java.util.List;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -50,7 +50,7 @@ class PowerCutCampaignTest {
         Path log = ChildJvm.newLog();
         var output = ProcessBuilder.Redirect.appendTo(log.toFile());
         try (ChildJvm campaign = ChildJvm.start(new ProcessBuilder(command).redirectOutput(output), log)) {
-            assertThat(campaign.awaitExit(Duration.ofMinutes(4))).as("finished").isTrue();
+            assertThat(campaign.awaitExit(TestDeadline.WHOLE_TEST)).as("finished").isTrue();
             assertThat(campaign.exitCode()).as(campaign.log()).isZero();
         }
     }

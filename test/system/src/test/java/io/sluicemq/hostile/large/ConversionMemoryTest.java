@@ -7,12 +7,12 @@ import static org.awaitility.Awaitility.await;
 import io.sluicemq.harness.BrokerProcess;
 import io.sluicemq.harness.JmsLibrary;
 import io.sluicemq.testkit.ChildJvm;
+import io.sluicemq.testkit.TestDeadline;
 import jakarta.jms.Connection;
 import jakarta.jms.JMSException;
 import jakarta.jms.MessageConsumer;
 import jakarta.jms.Session;
 import jakarta.jms.TextMessage;
-import java.time.Duration;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
@@ -20,7 +20,6 @@ import org.junit.jupiter.api.Test;
 @Tag("full")
 class ConversionMemoryTest {
 
-    private static final Duration TIMEOUT = Duration.ofSeconds(60);
     private static final String MEMORY = "limits: {message-memory: 64MiB, max-message-size: 5MiB}\n"
             + "storage: {max-size: 15MiB, segment-size: 1MiB}";
 
@@ -49,14 +48,14 @@ class ConversionMemoryTest {
             try (Connection stalled = JmsLibrary.CORE.connect(broker.port(), false)) {
                 // The client receives the rest of the body only when the application reads it.
                 subscribe(stalled, "first");
-                await().atMost(TIMEOUT).until(() -> broker.messageBytes() > 9_000_000);
+                await().until(() -> broker.messageBytes() > 9_000_000);
                 second = subscribe(waiting, "second");
 
-                await().atMost(TIMEOUT).untilAsserted(
+                await().untilAsserted(
                         () -> assertThat(broker.httpGet("/api/why")).contains("the conversions of its virtual host"));
             }
 
-            assertThat(((TextMessage) second.receive(TIMEOUT.toMillis())).getText().equals(text)).isTrue();
+            assertThat(((TextMessage) second.receive(TestDeadline.MILLIS)).getText().equals(text)).isTrue();
             assertThat(broker.failedTasks()).isZero();
         }
     }
@@ -70,7 +69,7 @@ class ConversionMemoryTest {
                 Connection connection = JmsLibrary.CORE.connect(broker.port(), false)) {
             send(broker, "queue", text);
 
-            TextMessage message = (TextMessage) subscribe(connection, "queue").receive(TIMEOUT.toMillis());
+            TextMessage message = (TextMessage) subscribe(connection, "queue").receive(TestDeadline.MILLIS);
 
             assertThat(message.getText().equals(text)).isTrue();
             awaitMetrics(broker::httpGet,

@@ -5,7 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.sluicemq.harness.BrokerProcess;
 import io.sluicemq.hostile.large.GeneratedBody.Checksum;
 import io.sluicemq.testkit.ChildJvm;
-import java.time.Duration;
+import io.sluicemq.testkit.TestDeadline;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
@@ -23,7 +23,6 @@ import org.junit.jupiter.api.Test;
 @Tag("full")
 class CoreUploadTest {
 
-    private static final Duration TIMEOUT = Duration.ofSeconds(90);
     private static final int MB = 1_000_000;
 
     private static BrokerProcess broker;
@@ -51,9 +50,9 @@ class CoreUploadTest {
     }
 
     private static void assertDelivered(String queue, Future<String> sent) throws Exception {
-        String expected = sent.get(TIMEOUT.toSeconds(), TimeUnit.SECONDS);
+        String expected = sent.get(TestDeadline.SECONDS, TimeUnit.SECONDS);
         Checksum received = new Checksum();
-        assertThat(StreamingClient.CORE.receive(broker.port(), queue, TIMEOUT, received)).isTrue();
+        assertThat(StreamingClient.CORE.receive(broker.port(), queue, TestDeadline.DURATION, received)).isTrue();
         assertThat(received).hasToString(expected);
     }
 
@@ -82,7 +81,7 @@ class CoreUploadTest {
             resumed.join();
         })));
         try {
-            paused.get(TIMEOUT.toSeconds(), TimeUnit.SECONDS);
+            paused.get(TestDeadline.SECONDS, TimeUnit.SECONDS);
             assertDelivered("bystander", send("bystander", new GeneratedBody(2 << 20)));
         } finally {
             resumed.complete(null);

@@ -14,6 +14,7 @@ import io.sluicemq.harness.BrokerProcess;
 import io.sluicemq.harness.JmsBody;
 import io.sluicemq.harness.JmsLibrary;
 import io.sluicemq.testkit.ChildJvm;
+import io.sluicemq.testkit.TestDeadline;
 import jakarta.jms.BytesMessage;
 import jakarta.jms.Connection;
 import jakarta.jms.JMSException;
@@ -27,7 +28,6 @@ import jakarta.jms.StreamMessage;
 import jakarta.jms.TextMessage;
 import java.io.IOException;
 import java.nio.ByteBuffer;
-import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
@@ -49,7 +49,6 @@ import org.junit.jupiter.params.provider.EnumSource;
 @Execution(ExecutionMode.SAME_THREAD)
 class LargeConversionTest {
 
-    private static final Duration TIMEOUT = Duration.ofSeconds(60);
     private static final int ABOVE_THRESHOLD = 140_000;
     private static final int MAX_MESSAGE_BYTES = 64 << 20;
     private static final AtomicInteger QUEUES = new AtomicInteger();
@@ -90,7 +89,7 @@ class LargeConversionTest {
             channel.queueDelete(queues.removeLast());
         }
         awaitChunkedBodies(0);
-        await().atMost(TIMEOUT).untilAsserted(() -> assertThat(broker.messageBytes()).isLessThan(4096));
+        await().untilAsserted(() -> assertThat(broker.messageBytes()).isLessThan(4096));
     }
 
     private static void awaitChunkedBodies(int count) {
@@ -125,7 +124,7 @@ class LargeConversionTest {
     }
 
     private static Message receive(MessageConsumer consumer) throws JMSException {
-        Message message = consumer.receive(TIMEOUT.toMillis());
+        Message message = consumer.receive(TestDeadline.MILLIS);
         assertThat(message).isNotNull();
         return message;
     }
@@ -133,7 +132,7 @@ class LargeConversionTest {
     private static void publish(String queue, String contentType, byte[] body) throws Exception {
         channel.basicPublish(
                 "", queue, new AMQP.BasicProperties.Builder().deliveryMode(2).contentType(contentType).build(), body);
-        channel.waitForConfirmsOrDie(TIMEOUT.toMillis());
+        channel.waitForConfirmsOrDie(TestDeadline.MILLIS);
     }
 
     /** Every body is followed by a small message, which must not overtake it. */
@@ -239,7 +238,7 @@ class LargeConversionTest {
         assertThatThrownBy(() -> rabbit.createChannel().basicGet(queue, false)).hasStackTraceContaining(reason);
 
         assertThat(broker.jvm().log()).contains("cannot convert a message in queue '" + queue + "'", reason);
-        await().atMost(TIMEOUT).until(() -> channel.messageCount(queue) == 1);
+        await().until(() -> channel.messageCount(queue) == 1);
         // A message that is removed on dispatch is sent as it is stored.
         var stored = channel.basicGet(queue, true);
         assertThat(stored.getEnvelope().isRedeliver()).isFalse();
@@ -291,14 +290,14 @@ class LargeConversionTest {
         channel.basicPublish("amq.fanout", "",
                 new AMQP.BasicProperties.Builder().deliveryMode(2).contentType("text/plain").build(),
                 "0123456789".repeat(400_000).getBytes(UTF_8));
-        channel.waitForConfirmsOrDie(TIMEOUT.toMillis());
+        channel.waitForConfirmsOrDie(TestDeadline.MILLIS);
 
         try (Connection connection = JmsLibrary.CORE.connect(broker.port(), false)) {
             for (String queue : queues) {
                 subscribe(JmsLibrary.CORE, connection, queue);
-                await().atMost(TIMEOUT).until(() -> channel.messageCount(queue) == 0);
+                await().until(() -> channel.messageCount(queue) == 0);
             }
-            await().atMost(TIMEOUT).until(() -> !broker.httpGet("/api/why").contains("conversion"));
+            await().until(() -> !broker.httpGet("/api/why").contains("conversion"));
             awaitMetrics(broker::httpGet, metrics -> {
                 assertThat(valueOf(metrics, "sluicemq_partial_bodies")).isZero();
                 assertThat(valueOf(metrics, "sluicemq_chunked_bodies")).isEqualTo(2);

@@ -10,6 +10,7 @@ import io.sluicemq.cli.admin.RouteCommand;
 import io.sluicemq.cli.admin.WhyBlockedCommand;
 import io.sluicemq.harness.JmsLibrary;
 import io.sluicemq.server.InternalBroker;
+import io.sluicemq.testkit.TestDeadline;
 import jakarta.jms.Connection;
 import jakarta.jms.Message;
 import jakarta.jms.MessageProducer;
@@ -197,7 +198,7 @@ class BacklogIncidentsTest {
 
     /** A pause distorts three samples, or 30 seconds. A client that has failed ends the wait with its exception. */
     private static void eventually(ThrowingRunnable check) {
-        await().atMost(Duration.ofMinutes(3)).pollDelay(Duration.ZERO).pollInterval(Duration.ofSeconds(1))
+        await().atMost(TestDeadline.WHOLE_TEST).pollDelay(Duration.ZERO).pollInterval(Duration.ofSeconds(1))
                 .failFast(() -> assertThat(STEPS.stream().filter(Future::isDone).map(Future::exceptionNow)).isEmpty())
                 .untilAsserted(check);
     }

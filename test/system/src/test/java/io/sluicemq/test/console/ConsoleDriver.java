@@ -3,6 +3,7 @@ package io.sluicemq.test.console;
 import static org.awaitility.Awaitility.await;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
+import io.sluicemq.testkit.TestDeadline;
 import java.io.File;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -27,7 +28,6 @@ import tools.jackson.databind.json.JsonMapper;
 final class ConsoleDriver implements AutoCloseable {
 
     private static final JsonMapper JSON = new JsonMapper();
-    private static final Duration TIMEOUT = Duration.ofSeconds(60);
 
     private final ChromeDriver driver;
     private final List<String> requests = new ArrayList<>();
@@ -75,7 +75,7 @@ final class ConsoleDriver implements AutoCloseable {
     }
 
     private void until(String condition) {
-        await(condition).atMost(TIMEOUT).pollDelay(Duration.ZERO)
+        await(condition).atMost(TestDeadline.DURATION).pollDelay(Duration.ZERO)
                 .until(() -> eval("Boolean(" + condition + ")").asBoolean());
     }
 

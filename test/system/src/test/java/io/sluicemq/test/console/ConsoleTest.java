@@ -14,6 +14,7 @@ import io.sluicemq.broker.settings.SlowConsumerPolicy;
 import io.sluicemq.server.AddressOptions;
 import io.sluicemq.server.InternalBroker;
 import io.sluicemq.server.SlowConsumerOptions;
+import io.sluicemq.testkit.TestDeadline;
 import jakarta.jms.MessageProducer;
 import jakarta.jms.Queue;
 import jakarta.jms.Session;
@@ -49,7 +50,6 @@ import tools.jackson.databind.json.JsonMapper;
 class ConsoleTest {
 
     private static final JsonMapper JSON = new JsonMapper();
-    private static final Duration TIMEOUT = Duration.ofSeconds(60);
     private static final String HOSTILE_NAME = "<img src=x onerror=alert(1)>/%2F?#&\"'";
     private static final List<String> PAGES = List.of(
             "", "flow", "queues", "queues/%2F/orders", "addresses", "policies", "exchanges", "exchanges/%2F/stocks",
@@ -164,7 +164,7 @@ class ConsoleTest {
         try (ConsoleDriver _ = browser; InternalBroker _ = broker) {
             if (broker != null) {
                 clock.shutdown();
-                clock.awaitTermination(10, TimeUnit.SECONDS);
+                clock.awaitTermination(TestDeadline.SECONDS, TimeUnit.SECONDS);
                 blocked.abort(1000); // reads are paused, so close() would hang
                 busy.close();
                 office.close();
@@ -205,7 +205,7 @@ class ConsoleTest {
 
     private static ConditionFactory eventually() {
         // A condition throws until the element that it reads has been rendered.
-        return await().atMost(TIMEOUT).pollDelay(Duration.ZERO).ignoreException(JavascriptException.class);
+        return await().pollDelay(Duration.ZERO).ignoreException(JavascriptException.class);
     }
 
     private static boolean is(String condition) {
@@ -662,7 +662,7 @@ class ConsoleTest {
         fill("reason", "too old a client");
         browser.submitDeletion();
 
-        assertThat(closeReason.get(20, TimeUnit.SECONDS)).contains("too old a client");
+        assertThat(closeReason.get(TestDeadline.SECONDS, TimeUnit.SECONDS)).contains("too old a client");
         awaitText("the victim.");
         assertThat(browser.eval("location.hash").asString()).isEqualTo("#/connections");
     }

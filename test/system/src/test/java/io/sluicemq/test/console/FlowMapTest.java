@@ -15,7 +15,6 @@ import java.net.http.HttpClient;
 import java.net.http.HttpRequest;
 import java.net.http.HttpResponse;
 import java.nio.charset.StandardCharsets;
-import java.time.Duration;
 import java.util.Base64;
 import java.util.List;
 import org.junit.jupiter.api.AfterAll;
@@ -62,7 +61,7 @@ class FlowMapTest {
             another.basicPublish("", "full", null, new byte[10]);
         }
         // The fourth message blocks the producer, possibly before the broker has read the fifth.
-        await().atMost(Duration.ofSeconds(60)).until(() -> flow(""),
+        await().until(() -> flow(""),
                 map -> map.path("waiting").size() == 1 && map.at("/producers/0/messages").asInt(0) == 5);
     }
 

@@ -20,7 +20,7 @@ class IncidentsConsoleTest {
     private ConsoleDriver browser;
 
     private static ConditionFactory eventually() {
-        return await().atMost(Duration.ofSeconds(60)).pollDelay(Duration.ZERO)
+        return await().pollDelay(Duration.ZERO)
                 .ignoreException(JavascriptException.class);
     }
 

@@ -12,6 +12,7 @@ import com.rabbitmq.client.ConnectionFactory;
 import io.sluicemq.campaign.messages.DeadLetteredOrders;
 import io.sluicemq.campaign.messages.QueueApiClient;
 import io.sluicemq.harness.BrokerProcess;
+import io.sluicemq.testkit.TestDeadline;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -68,7 +69,7 @@ class MessagesPageTest {
     }
 
     private static void until(String condition) {
-        await().atMost(Duration.ofMinutes(3)).pollDelay(Duration.ZERO).alias(condition)
+        await().atMost(TestDeadline.WHOLE_TEST).pollDelay(Duration.ZERO).alias(condition)
                 .until(() -> browser.eval("Boolean(" + condition + ")").asBoolean());
     }
 
@@ -189,10 +190,10 @@ class MessagesPageTest {
                     new AMQP.BasicProperties.Builder().deliveryMode(2).messageId("payment-17")
                             .correlationId("order-17").build(),
                     new byte[0]);
-            channel.waitForConfirmsOrDie(60_000);
+            channel.waitForConfirmsOrDie(TestDeadline.MILLIS);
             channel.basicReject(channel.basicGet("payments", false).getEnvelope().getDeliveryTag(), true);
             channel.basicReject(channel.basicGet("payments", false).getEnvelope().getDeliveryTag(), false);
-            await().atMost(Duration.ofMinutes(1)).until(() -> channel.messageCount("payments.dead") == 1);
+            await().until(() -> channel.messageCount("payments.dead") == 1);
         }
 
         browser.open(broker.httpUri() + "/?trace#/trace");

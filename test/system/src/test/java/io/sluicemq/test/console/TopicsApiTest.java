@@ -5,6 +5,7 @@ import static org.awaitility.Awaitility.await;
 
 import io.sluicemq.harness.JmsLibrary;
 import io.sluicemq.server.InternalBroker;
+import io.sluicemq.testkit.TestDeadline;
 import jakarta.jms.Connection;
 import jakarta.jms.MessageProducer;
 import jakarta.jms.Session;
@@ -99,13 +100,13 @@ class TopicsApiTest {
     }
 
     private static void eventually(ThrowingRunnable check) {
-        await().atMost(Duration.ofSeconds(60)).pollDelay(Duration.ZERO).untilAsserted(check);
+        await().pollDelay(Duration.ZERO).untilAsserted(check);
     }
 
     private static Connection connect(JmsLibrary library, String clientId) throws Exception {
         String address = "://127.0.0.1:" + broker.amqpPort();
         Connection connection = (switch (library) {
-            case CORE -> new ActiveMQJMSConnectionFactory("tcp" + address + "?callTimeout=120000");
+            case CORE -> new ActiveMQJMSConnectionFactory("tcp" + address + "?callTimeout=" + TestDeadline.MILLIS);
             case OPENWIRE -> new ActiveMQConnectionFactory("tcp" + address);
             default -> (jakarta.jms.ConnectionFactory) new JmsConnectionFactory(
                     "amqp" + address + "?amqp.saslMechanisms=PLAIN");
@@ -167,7 +168,7 @@ class TopicsApiTest {
 
             change("DELETE", path, "");
 
-            sent.get(60, TimeUnit.SECONDS);
+            sent.get(TestDeadline.SECONDS, TimeUnit.SECONDS);
             assertThat(status("guest", "GET", path)).isEqualTo(404);
             eventually(() -> assertThat(values(get("events?kind=admin_action"), "/subject"))
                     .contains(subscription.path("queue").asString()));

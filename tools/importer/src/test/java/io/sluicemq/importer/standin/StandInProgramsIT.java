@@ -14,6 +14,7 @@ import io.sluicemq.security.HashedPassword;
 import io.sluicemq.server.InternalBroker;
 import io.sluicemq.server.StandaloneServer;
 import io.sluicemq.server.StartupHook;
+import io.sluicemq.testkit.TestDeadline;
 import java.io.BufferedReader;
 import java.io.ByteArrayInputStream;
 import java.io.IOException;
@@ -152,7 +153,7 @@ class StandInProgramsIT {
     /** Returns the command of the reply to a STOMP login with these headers. */
     private String login(String listener, String headers) throws IOException {
         try (Socket socket = new Socket(InetAddress.getLoopbackAddress(), broker.port(listener))) {
-            socket.setSoTimeout(60_000);
+            socket.setSoTimeout(TestDeadline.MILLIS);
             socket.getOutputStream().write(("CONNECT\naccept-version:1.2\n" + headers + "\n\0").getBytes(UTF_8));
             return new BufferedReader(new InputStreamReader(socket.getInputStream(), UTF_8)).readLine();
         }

@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.sluicemq.adminapi.ApiException;
+import io.sluicemq.testkit.TestDeadline;
 import java.util.List;
 import java.util.function.Predicate;
 import org.junit.jupiter.api.Test;
@@ -31,7 +32,7 @@ class NameFilterTest {
 
     /** A newer JDK may know further letters whose cases RE2/J follows for ever. */
     @Test
-    @Timeout(value = 120, threadMode = Timeout.ThreadMode.SEPARATE_THREAD)
+    @Timeout(value = TestDeadline.WHOLE_TEST_SECONDS, threadMode = Timeout.ThreadMode.SEPARATE_THREAD)
     void shouldIgnoreTheCaseOfEveryLetterWithoutHanging() {
         assertThat(NameFilter.of("(?i)[a-\\x{FFFD}]", true)).accepts("A", "\u1C80").rejects("1");
         for (int letter = 0; letter <= Character.MAX_CODE_POINT; letter++) {

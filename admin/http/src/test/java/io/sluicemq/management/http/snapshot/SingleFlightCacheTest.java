@@ -7,6 +7,7 @@ import io.sluicemq.adminapi.ApiException;
 import io.sluicemq.base.resource.ResourceRegistry;
 import io.sluicemq.management.http.route.ApiRequest;
 import io.sluicemq.management.http.route.ManagementShares;
+import io.sluicemq.testkit.TestDeadline;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
@@ -75,8 +76,8 @@ class SingleFlightCacheTest {
         CompletableFuture<Integer> second = CompletableFuture.supplyAsync(() -> load(0));
         proceed.countDown();
 
-        assertThat(first.get(20, TimeUnit.SECONDS)).isEqualTo(1);
-        assertThat(second.get(20, TimeUnit.SECONDS)).isEqualTo(1);
+        assertThat(first.get(TestDeadline.SECONDS, TimeUnit.SECONDS)).isEqualTo(1);
+        assertThat(second.get(TestDeadline.SECONDS, TimeUnit.SECONDS)).isEqualTo(1);
     }
 
     private static void await(CountDownLatch latch) {
