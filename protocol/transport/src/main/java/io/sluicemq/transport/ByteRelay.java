@@ -6,6 +6,7 @@ import io.sluicemq.api.transport.TransportConnection;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
 import java.util.concurrent.TimeUnit;
+import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -44,19 +45,25 @@ public final class ByteRelay {
     private final TransportConnection server;
     private final Copier toClient;
     private final Runnable sendCloseNotice;
+    private final Consumer<Runnable> reportInterruption;
     private final Runnable onClosed;
     private Loop.@Nullable Timer drainTimer;
     private boolean discarding;
     private boolean inputEnded;
     private boolean closed;
 
-    /** @param onClosed runs once, when the relay closes its connections */
+    /**
+    * @param reportInterruption tells the server that the client is not the cause of the coming close, and then runs its
+    *     argument on the relay's loop
+    * @param onClosed runs once, when the relay closes its connections
+    */
     public ByteRelay(TransportConnection client, TransportConnection server, Copier toClient, Runnable sendCloseNotice,
-            Runnable onClosed) {
+            Consumer<Runnable> reportInterruption, Runnable onClosed) {
         this.client = client;
         this.server = server;
         this.toClient = toClient;
         this.sendCloseNotice = sendCloseNotice;
+        this.reportInterruption = reportInterruption;
         this.onClosed = onClosed;
         server.relayFor(client);
     }
@@ -69,6 +76,15 @@ public final class ByteRelay {
     /** Returns the engine for the connection to the server. */
     public ProtocolEngine serverSide() {
         return new ServerSide();
+    }
+
+    /** Closes both connections for a reason of this node; see {@link TransportConnection#isInterrupted}. */
+    public void interrupt() {
+        if (closed || (drainTimer != null && !client.isInterrupted())) {
+            close();
+        } else {
+            reportInterruption.accept(this::close);
+        }
     }
 
     /** Closes both connections. */
@@ -101,7 +117,7 @@ public final class ByteRelay {
 
         @Override
         public void shutdown(String reason) {
-            close();
+            interrupt();
         }
     }
 
@@ -126,7 +142,11 @@ public final class ByteRelay {
             if (drainTimer == null && !closed) {
                 drainTimer = client.loop().schedule(NOTICE_DELAY_NANOS, () -> {
                     drainTimer = client.loop().schedule(MAX_DRAIN_NANOS, ByteRelay.this::close);
-                    sendCloseNotice.run();
+                    if (client.isInterrupted()) {
+                        interrupt();
+                    } else {
+                        sendCloseNotice.run();
+                    }
                 });
                 server.resumeReading();
             }
@@ -137,7 +157,11 @@ public final class ByteRelay {
         public void inputEnded() {
             if (!inputEnded && !closed) {
                 inputEnded = true;
-                server.endOutput();
+                if (client.isInterrupted()) {
+                    interrupt();
+                } else {
+                    server.endOutput();
+                }
             }
         }
 

@@ -51,6 +51,9 @@ public final class ListenerService {
     public void abortRelayedBy(String node) {
         connections.forEach(connection -> {
             if (connection.entryPoint().node().equals(node)) {
+                if (connection.channel() instanceof RelayStream stream) {
+                    stream.onInterrupted();
+                }
                 connection.abort();
             }
         });

@@ -441,6 +441,11 @@ final class NettyConnection extends ChannelInboundHandlerAdapter implements Tran
 
     // ---- closing
 
+    @Override
+    public boolean isInterrupted() {
+        return channel instanceof RelayStream stream && stream.isInterrupted();
+    }
+
     void shutdown(String reason) {
         if (engine == null) {
             abort();

@@ -55,6 +55,7 @@ final class RelayStream extends AbstractChannel implements DuplexChannel {
     private boolean inputShutdown;
     private boolean outputShutdown;
     private boolean peerClosed;
+    private boolean interrupted;
     private boolean open = true;
 
     RelayStream(RelayTrunk trunk, int streamId, SocketBudget budget) {
@@ -205,6 +206,20 @@ final class RelayStream extends AbstractChannel implements DuplexChannel {
     void onEnd() {
         endReceived = true;
         readHeld();
+    }
+
+    /** Notes that the follower is stopping or was lost. That does not excuse a client which has already left. */
+    void onInterrupted() {
+        interrupted |= !endReceived;
+    }
+
+    boolean isInterrupted() {
+        return interrupted;
+    }
+
+    /** Tells the leader that the coming close is not the client's. The frame needs no credit. */
+    void sendInterrupt() {
+        trunk.sendInterrupt(this);
     }
 
     /** Ends the input and fails all further writes. */

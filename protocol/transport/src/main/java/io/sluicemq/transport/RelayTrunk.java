@@ -23,6 +23,7 @@ import org.slf4j.LoggerFactory;
  * <pre>
  *  frame = type (u8) stream (i32) value (i32) [data]
  *  type  = 1 open, by the follower | 2 data, of value bytes | 3 credit, for value bytes | 4 end of the data | 5 close
+ *          | 6 interrupt, by the follower: it is about to close the stream although the client has not left
  * </pre>
  *
  * Frames for an unknown stream are ignored, because they may have crossed its close.
@@ -37,6 +38,7 @@ final class RelayTrunk implements ProtocolEngine {
     static final int CREDIT = 3;
     static final int END = 4;
     static final int CLOSE = 5;
+    static final int INTERRUPT = 6;
 
     private static final int HEADER_BYTES = 1 + 2 * Integer.BYTES;
 
@@ -174,6 +176,11 @@ final class RelayTrunk implements ProtocolEngine {
                     stream.onEnd();
                 }
             }
+            case INTERRUPT -> {
+                if (stream != null) {
+                    stream.onInterrupted();
+                }
+            }
             case CLOSE -> {
                 if (stream != null) {
                     onPeerClosed(stream);
@@ -220,6 +227,10 @@ final class RelayTrunk implements ProtocolEngine {
 
     void sendCredit(RelayStream stream, int bytes) {
         send(CREDIT, stream, bytes);
+    }
+
+    void sendInterrupt(RelayStream stream) {
+        send(INTERRUPT, stream, 0);
     }
 
     void sendEnd(RelayStream stream) {
@@ -269,6 +280,7 @@ final class RelayTrunk implements ProtocolEngine {
     @Override
     public void closed() {
         cancelResponseTimer();
+        streams.values().forEach(RelayStream::onInterrupted);
         List.copyOf(streams.values()).forEach(this::onPeerClosed);
     }
 }

@@ -69,7 +69,7 @@ final class RelayedConnection extends ForwardingEngine {
         } else if (requireNonNull(upstream).leader.node().equals(leader.node())) {
             stopWaiting();
         } else {
-            relay.close();
+            relay.interrupt();
         }
     }
 
@@ -89,7 +89,7 @@ final class RelayedConnection extends ForwardingEngine {
             timeout = client.loop().schedule(TcpListener.MAX_WAIT.toNanos() + margin, () -> {
                 onTimeout.accept(waitReason);
                 if (relay != null) {
-                    relay.close();
+                    relay.interrupt();
                 } else {
                     onClosed.accept(this);
                     closeUpstream();
@@ -153,6 +153,13 @@ final class RelayedConnection extends ForwardingEngine {
             return requireNonNull(transport);
         }
 
+        private void reportInterruption(Runnable then) {
+            if (transport instanceof NettyConnection connection && connection.channel() instanceof RelayStream stream) {
+                stream.sendInterrupt();
+            }
+            then.run();
+        }
+
         void awaitLeader(String problem) {
             if (upstream == this) {
                 startWaiting("leader " + leader.node() + " at "
@@ -195,7 +202,7 @@ final class RelayedConnection extends ForwardingEngine {
                 onAccepted.run();
                 relay = new ByteRelay(client, transport(), ByteRelay.STREAM,
                         () -> connector.connect(leader.url(), leader.tls(), client.loop(), new Upstream(leader, true)),
-                        RelayedConnection.this::close);
+                        this::reportInterruption, RelayedConnection.this::close);
                 forwardTo(relay.serverSide());
                 RelayedConnection.this.forwardTo(relay.clientSide());
                 stopWaiting();

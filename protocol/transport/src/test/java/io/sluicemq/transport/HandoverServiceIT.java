@@ -273,12 +273,12 @@ class HandoverServiceIT {
 
         @Override
         public CompletableFuture<byte[]> request(String shard, String kind, byte[] body) {
-            throw new UnsupportedOperationException();
+            return CompletableFuture.completedFuture(new byte[0]);
         }
 
         @Override
         public void serve(String kind, Service handler) {
-            throw new UnsupportedOperationException();
+            // These shards have no control connections.
         }
 
         @Override

@@ -477,7 +477,7 @@ final class BrokerRuntime {
     private void closeConnections(EngineRuntime engine) {
         String reason = "the broker is stopping";
         engine.drainLinks();
-        engine.engine().beginStop();
+        engine.beginStop();
         List<CompletableFuture<Void>> closed = listeners().values().stream()
                 .map(listener -> listener.stop(reason, EngineRuntime.CONNECTION_CLOSE_TIMEOUT))
                 .toList();

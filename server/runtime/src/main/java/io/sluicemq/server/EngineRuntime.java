@@ -109,6 +109,7 @@ final class EngineRuntime {
     private volatile List<LinkConfig> parameterLinks = List.of();
     /** Null unless the broker is a shard. */
     private volatile @Nullable ShardRuntime shards;
+    private volatile @Nullable HandoverService handoverService;
 
     /** Takes ownership of the journal. The caller must call {@link #close} even if {@link #start} fails. */
     EngineRuntime(RecoveredBrokerState store, SegmentQuarantine quarantine) {
@@ -216,6 +217,7 @@ final class EngineRuntime {
         HandoverService handover = new HandoverService(loops().all(), directory, network, authenticator,
                 linkConnector(), network, () -> config.get().tls());
         network.addListener(handover);
+        handoverService = handover;
         List<Protocol> routed = Objects.requireNonNull(protocolFactory)
                 .withWebSocket(messagingProtocols.stream().map(handover::wrap).toList());
         protocols = Stream.concat(routed.stream(), Stream.of(network, handover)).toList();
@@ -362,6 +364,15 @@ final class EngineRuntime {
                     LogEvent.CONNECTIONS_ABORTED,
                     "Links to other brokers did not drain before the shutdown timeout");
         }
+    }
+
+    /** Call before the clients are closed for planned work, so that no broker treats that as their failure. */
+    void beginStop() {
+        if (handoverService instanceof HandoverService handover) {
+            awaitOrLog(CONNECTION_CLOSE_TIMEOUT, guard(handover.announceStop()), LogEvent.SHARD_UNAVAILABLE,
+                    "A shard did not acknowledge the stop, and may count the deliveries to relayed clients as failed");
+        }
+        engine().beginStop();
     }
 
     /** Closes the links, aborting them after the timeout, and waits for them and for the clients to be closed. */

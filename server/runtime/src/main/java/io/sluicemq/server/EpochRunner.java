@@ -147,7 +147,7 @@ final class EpochRunner {
             return;
         }
         if (finished.isDone() && !epoch.ended().isDone()) {
-            engine.engine().beginStop();
+            engine.beginStop();
             closeConnections(finished.join());
             engine.saveForSuccessor(cluster.canSaveTransientMessages());
         } else {

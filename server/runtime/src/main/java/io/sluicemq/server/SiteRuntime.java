@@ -137,7 +137,7 @@ final class SiteRuntime implements SourceSite.SiteDocuments {
         public void stopServing(String reason) {
             Duration timeout = EngineRuntime.FORCE_CLOSE_TIMEOUT;
             engine.drainLinks();
-            engine.engine().beginStop();
+            engine.beginStop();
             List<CompletableFuture<Void>> clients =
                     runtime.node().map(node -> node.router().stopServing(reason, timeout))
                             .orElseGet(() -> runtime.listeners().values().stream()

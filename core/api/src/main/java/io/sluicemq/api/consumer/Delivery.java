@@ -58,7 +58,26 @@ public interface Delivery {
          * Like {@link #REQUEUED}, but the client does not say that the delivery failed ({@code basic.nack}). As in
          * RabbitMQ 4.3, a queue with a delayed retry does not count it.
          */
-        DECLINED;
+        DECLINED,
+        /** Used only by the broker, in place of a failed attempt; see {@link ReturnReason#INTERRUPTED}. */
+        INTERRUPTED;
+
+        /** Returns why the message returns to its queue, or null if it leaves the queue. */
+        public @Nullable ReturnReason returnReason() {
+            return switch (this) {
+                case RELEASED, RELEASED_ELSEWHERE -> ReturnReason.NOT_RECEIVED;
+                case RETURNED, RETURNED_ELSEWHERE -> ReturnReason.RELEASED;
+                case DECLINED -> ReturnReason.DECLINED;
+                case REQUEUED, REQUEUED_ELSEWHERE -> ReturnReason.CONSUMER_FAILED;
+                case INTERRUPTED -> ReturnReason.INTERRUPTED;
+                case ACCEPTED, SENT, MOVED, DELETED, UNDELIVERABLE, REJECTED, DEAD_LETTERED, POISONED, FILTERED -> null;
+            };
+        }
+
+        /** Returns whether the message returns to its queue for a reason that counts towards the delivery limit. */
+        public boolean isFailedAttempt() {
+            return returnReason() instanceof ReturnReason reason && reason.isFailedAttempt();
+        }
 
         /** Returns why the message leaves its queue, or null if it returns there. */
         public @Nullable RemovalReason removalReason() {
@@ -71,7 +90,7 @@ public interface Delivery {
                 case REJECTED, DEAD_LETTERED, POISONED -> RemovalReason.REJECTED;
                 case FILTERED -> RemovalReason.FILTERED;
                 case REQUEUED, RELEASED, RETURNED, REQUEUED_ELSEWHERE, RELEASED_ELSEWHERE, RETURNED_ELSEWHERE,
-                        DECLINED ->
+                        DECLINED, INTERRUPTED ->
                     null;
             };
         }

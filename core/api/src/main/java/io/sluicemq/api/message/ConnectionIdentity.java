@@ -58,4 +58,12 @@ public interface ConnectionIdentity {
     default boolean isProducerBlocked() {
         return false;
     }
+
+    /**
+     * Returns whether maintenance or the loss of a relay ends the connection, so that the deliveries which it returns are
+     * no failed attempts. Call on the connection's loop.
+     */
+    default boolean isInterrupted() {
+        return false;
+    }
 }

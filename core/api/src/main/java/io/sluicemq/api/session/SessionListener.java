@@ -49,4 +49,9 @@ public interface SessionListener {
     default ConnectionDetails details() {
         return ConnectionDetails.UNKNOWN;
     }
+
+    /** Returns whether the connection ends because this node, or one that relays it, no longer serves clients. */
+    default boolean isInterrupted() {
+        return false;
+    }
 }

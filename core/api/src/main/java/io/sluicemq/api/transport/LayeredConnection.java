@@ -70,4 +70,9 @@ public interface LayeredConnection extends TransportConnection {
     default void letPeerCloseFirst() {
         socket().letPeerCloseFirst();
     }
+
+    @Override
+    default boolean isInterrupted() {
+        return socket().isInterrupted();
+    }
 }

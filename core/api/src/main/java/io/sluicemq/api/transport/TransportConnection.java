@@ -99,6 +99,11 @@ public interface TransportConnection {
     /** Closes immediately; pending output may be lost. */
     void abort();
 
+    /** Returns whether a node that relays the client is stopping or was lost. Nothing that a client sends causes this. */
+    default boolean isInterrupted() {
+        return false;
+    }
+
     /** Returns the bytes received, excluding TLS overhead; 0 if not counted. */
     default long receivedBytes() {
         return 0;

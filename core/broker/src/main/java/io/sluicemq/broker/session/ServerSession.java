@@ -93,6 +93,8 @@ public final class ServerSession implements BrokerSession, QueueOwner, UnsentMes
     /** A client ID that is set after the login changes it. What has been charged by then stays where it is. */
     private Holder application;
     private boolean closed;
+    /** Stays set if the move is aborted while the connection is still closing. */
+    private boolean closingForMove;
     private int openChannels;
 
     /** See {@link SessionRegistry#openDetached}. */
@@ -312,6 +314,7 @@ public final class ServerSession implements BrokerSession, QueueOwner, UnsentMes
             return null;
         }
         if (host.freeze().isFrozen()) {
+            closingForMove = true;
             requestClose(host.freeze().refusal().reason());
             return null;
         }
@@ -488,6 +491,11 @@ public final class ServerSession implements BrokerSession, QueueOwner, UnsentMes
     @Override
     public void requestClose(String reason) {
         spec.listener().onCloseRequested(reason);
+    }
+
+    @Override
+    public boolean isInterrupted() {
+        return closingForMove || host.isStopping() || spec.listener().isInterrupted();
     }
 
     @Override

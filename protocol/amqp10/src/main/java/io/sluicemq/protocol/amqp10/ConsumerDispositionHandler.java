@@ -224,7 +224,9 @@ final class ConsumerDispositionHandler {
         TerminusExpiryPolicy expiry = link.expiryPolicy();
         boolean destroyed = requireNonNull(link.endCause()).expires(expiry)
                 || expiry == TerminusExpiryPolicy.CONNECTION_CLOSE && !link.connection().running();
-        Outcome byDefault = destroyed ? requestedDefaultOutcome() : null;
+        // Maintenance must not accept or reject messages on behalf of a client that is going to reconnect.
+        Outcome byDefault =
+                destroyed && !link.connection().session().isInterrupted() ? requestedDefaultOutcome() : null;
         if (byDefault != null && byDefault != Outcome.REQUEUED) {
             return byDefault;
         }

@@ -165,6 +165,8 @@ abstract class HandoverAttempt extends ForwardingEngine implements OutboundConne
             setTimeout(TIMEOUT_SECONDS);
         } else if (type == HandoverFrames.PROOF) {
             sendRequest(body, target);
+        } else if (service.isStopping()) {
+            fail("shard " + service.self() + " is stopping"); // the announcement of the stop would not cover this relay
         } else if (service.network.unavailable(shard) instanceof String reason) {
             fail(reason); // no later event would close this relay if the shard fell silent
         } else {

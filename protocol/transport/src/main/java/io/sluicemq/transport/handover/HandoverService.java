@@ -1,5 +1,35 @@
 package io.sluicemq.transport.handover;
 
+import io.netty.buffer.ByteBuf;
+import io.sluicemq.api.auth.Authenticator;
+import io.sluicemq.api.link.LinkTlsConfig;
+import io.sluicemq.api.link.OutboundConnector;
+import io.sluicemq.api.shard.ShardDirectory;
+import io.sluicemq.api.shard.ShardNetwork;
+import io.sluicemq.api.shard.ShardSecrets;
+import io.sluicemq.api.transport.Protocol;
+import io.sluicemq.api.transport.ProtocolEngine;
+import io.sluicemq.api.transport.TransportConnection;
+import io.sluicemq.base.LogEvent;
+import io.sluicemq.base.LogRateLimiter;
+import io.sluicemq.base.Loop;
+import io.sluicemq.transport.RelayHeader;
+import java.nio.ByteBuffer;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.TimeUnit;
+import java.util.function.Consumer;
+import java.util.function.Supplier;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
 import static java.nio.charset.StandardCharsets.US_ASCII;
 
 import io.netty.buffer.ByteBuf;
@@ -38,6 +68,9 @@ public final class HandoverService implements Protocol, ShardNetwork.Listener {
     /** A shard that stops ends its control connections while its last frames are still on their way to the clients. */
     private static final long DISCONNECT_DELAY_NANOS = TimeUnit.SECONDS.toNanos(1);
 
+    /** The request holds the {@link RelayHeader#id} of one relayed client, or nothing for all clients of the sender. */
+    private static final String INTERRUPT_SERVICE = "relay.interrupt";
+
     /** One end of a relayed connection. */
     interface RelayEnd {
 
@@ -48,6 +81,9 @@ public final class HandoverService implements Protocol, ShardNetwork.Listener {
 
         /** Reports that the client has closed its socket at the other shard. */
         default void onCloseNotice() {}
+
+        /** Reports that the other shard is about to close a client which has not left. */
+        default void onInterrupted() {}
     }
 
     final ShardDirectory directory;
@@ -69,6 +105,8 @@ public final class HandoverService implements Protocol, ShardNetwork.Listener {
     private final LogRateLimiter failureLog = new LogRateLimiter(TimeUnit.SECONDS.toNanos(10));
     private final LogRateLimiter wrongProofLog = new LogRateLimiter(TimeUnit.SECONDS.toNanos(10));
 
+    private volatile boolean stopping;
+
     /** The caller must register the service as a listener of {@code network}. */
     public HandoverService(List<Loop> loops, ShardDirectory directory, ShardNetwork network,
             Authenticator authenticator, OutboundConnector connector, ShardSecrets secrets,
@@ -81,6 +119,7 @@ public final class HandoverService implements Protocol, ShardNetwork.Listener {
         this.secrets = secrets;
         this.tls = tls;
         loops.forEach(_ -> relays.add(new HashMap<>()));
+        network.serve(INTERRUPT_SERVICE, this::onInterruptRequest);
     }
 
     /** Returns a protocol whose connections have a {@link TransportConnection#handover}. */
@@ -128,6 +167,49 @@ public final class HandoverService implements Protocol, ShardNetwork.Listener {
 
     Map<Long, RelayEnd> relaysOf(Loop loop) {
         return relays.get(loop.index());
+    }
+
+    /**
+    * Tells the shards that serve relayed clients that this shard is about to close them, and relays no further clients.
+    * The result completes when those shards have responded, and fails if one is not connected.
+    */
+    public CompletableFuture<Void> announceStop() {
+        stopping = true;
+        Set<String> targets = ConcurrentHashMap.newKeySet();
+        return onEachLoop(ends -> ends.values().stream().filter(EntryConnection.RelayToShard.class::isInstance)
+                .forEach(end -> targets.add(end.shard())))
+                .thenCompose(_ -> CompletableFuture.allOf(targets.stream()
+                        .map(shard -> network.request(shard, INTERRUPT_SERVICE, new byte[0]))
+                        .toArray(CompletableFuture[]::new)));
+    }
+
+    boolean isStopping() {
+        return stopping;
+    }
+
+    /** Runs {@code then} once the shard has responded, or its control connection has ended. */
+    void reportInterruption(Loop loop, String shard, long id, Runnable then) {
+        if (stopping) {
+            then.run();
+        } else {
+            var _ = network.request(shard, INTERRUPT_SERVICE, ByteBuffer.allocate(Long.BYTES).putLong(id).array())
+                    .whenComplete((_, _) -> loop.execute(then));
+        }
+    }
+
+    private CompletableFuture<byte[]> onInterruptRequest(String shard, byte[] body) {
+        return onEachLoop(ends -> {
+            Stream<RelayEnd> named = body.length == 0
+                    ? ends.values().stream()
+                    : Stream.ofNullable(ends.get(ByteBuffer.wrap(body).getLong()));
+            named.filter(end -> end.shard().equals(shard)).forEach(RelayEnd::onInterrupted);
+        }).thenApply(_ -> new byte[0]);
+    }
+
+    private CompletableFuture<Void> onEachLoop(Consumer<Map<Long, RelayEnd>> action) {
+        return CompletableFuture.allOf(loops.stream()
+                .map(loop -> CompletableFuture.runAsync(() -> action.accept(relaysOf(loop)), loop::execute))
+                .toArray(CompletableFuture[]::new));
     }
 
     void onCloseNotice(long id) {

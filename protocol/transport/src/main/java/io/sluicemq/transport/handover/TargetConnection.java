@@ -52,6 +52,7 @@ final class TargetConnection extends ShardConnection implements HandoverService.
     private @Nullable RelayHeader client;
     private @Nullable Replay replay;
     private boolean draining;
+    private boolean interrupted;
     private boolean preservesFrames;
     private boolean frameIncomplete;
     private boolean frameIsText;
@@ -330,7 +331,18 @@ final class TargetConnection extends ShardConnection implements HandoverService.
     }
 
     @Override
+    public void onInterrupted() {
+        interrupted |= !isPeerClosed();
+    }
+
+    @Override
+    public boolean isInterrupted() {
+        return interrupted || socket.isInterrupted();
+    }
+
+    @Override
     public void onShardLost() {
+        onInterrupted();
         if (!draining) {
             abort();
         }

@@ -1,5 +1,22 @@
 package io.sluicemq.interop.cluster;
 
+import io.sluicemq.adminclient.AdminSocketClient;
+import io.sluicemq.harness.EmbeddedCluster;
+import io.sluicemq.harness.StompClient;
+import io.sluicemq.interop.contract.LoginCheck;
+import io.sluicemq.testkit.TestDeadline;
+import java.net.Socket;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.Map;
+import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.MethodSource;
+
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
@@ -61,6 +78,20 @@ class ClusteredShardsTest {
     @MethodSource("clients")
     void shouldServeEveryProtocol(String client) throws Exception {
         LoginCheck.exchangeMessage(client, entry.port("b2"), "guest", "guest");
+    }
+
+    @Test
+    void shouldCountNoFailedDeliveryWhenAFollowerOfTheEntryShardStops() throws Exception {
+        var direct = holder.connect("a1").createChannel();
+        direct.queueDeclare("once", true, false, false, Map.of("x-queue-type", "quorum", "x-delivery-limit", 0));
+        direct.basicPublish("", "once", null, new byte[1]);
+        var relayed = entry.connect("b3").createChannel();
+        await().atMost(TestDeadline.DURATION).until(() -> relayed.basicGet("once", false) != null);
+
+        entry.stop("b3");
+
+        await().atMost(TestDeadline.DURATION).until(() -> direct.messageCount("once") == 1);
+        entry.start("b3");
     }
 
     @Test

@@ -104,6 +104,23 @@ class ShardMoveTest {
     }
 
     @Test
+    void shouldCountNoFailedDeliveryForAMoveOrTheStopOfEitherShard() throws Exception {
+        start("", "a", "b");
+        Channel relayed = declare("b", "once", Map.of("x-queue-type", "quorum", "x-delivery-limit", 0));
+        publish(relayed, "once", PERSISTENT, "kept");
+        assertThat(relayed.basicGet("once", false)).isNotNull();
+
+        shards.restart("b");
+        Channel direct = shards.channel("a");
+        eventually(() -> assertThat(direct.basicGet("once", false)).isNotNull());
+        shards.restart("a");
+        assertThat(shards.channel("a").basicGet("once", false)).isNotNull();
+        succeed("move / b");
+
+        assertThat(takeAll(shards.channel("b"), "once")).containsExactly("kept*");
+    }
+
+    @Test
     void shouldKeepMessagesBindingsAndDuplicateIdsThereAndBackAgain() throws Exception {
         start("address-settings: [{match: fan, max-size-messages: 1, address-full-policy: fail}]\n", "a", "b");
         AMQP.BasicProperties identified = PERSISTENT.builder().headers(Map.of("_AMQ_DUPL_ID", "1")).build();

@@ -1,8 +1,10 @@
 package io.sluicemq.broker.queue.dispatch;
 
+import static java.util.Objects.requireNonNull;
 import io.sluicemq.api.Completion;
 import io.sluicemq.api.admin.Counter;
 import io.sluicemq.api.consumer.Delivery.Outcome;
+import io.sluicemq.api.consumer.ReturnReason;
 import io.sluicemq.api.message.DeadLetterEvent;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.message.RejectionDetails;
@@ -80,17 +82,15 @@ public final class AckHandler {
         if (removal != null) {
             queue.dequeue().remove(entry, removal, committed && outcome.isFinal(), completion);
         }
-        entry.setAcquired(entry.acquired() || outcome == Outcome.RETURNED || outcome == Outcome.RETURNED_ELSEWHERE);
-        if (outcome == Outcome.DECLINED) {
-            entry.markRedelivered();
-        }
-        boolean failed = outcome == Outcome.REQUEUED || outcome == Outcome.REQUEUED_ELSEWHERE;
-        boolean requeued = removal == null && (!failed || countFailure(entry, completion));
+        boolean failed = outcome.isFailedAttempt();
+        boolean requeued = removal == null && applyReturn(entry, requireNonNull(outcome.returnReason()), completion);
         if (removal == null && !requeued) {
             blame(consumer);
         }
         if (requeued) {
-            if (failed ? entry.deliveryCount() >= LOOP_FAILURES : !consumer.hasEnded() && !consumer.isStopped()) {
+            if (failed
+                    ? entry.deliveryCount() >= LOOP_FAILURES
+                    : outcome != Outcome.INTERRUPTED && !consumer.hasEnded() && !consumer.isStopped()) {
                 queue.rates().countRetried();
                 queue.dequeue().failures().onReturned(failed);
                 blame(consumer);
@@ -166,7 +166,7 @@ public final class AckHandler {
             queue.dequeue().remove(entry, RemovalReason.QUEUE_DELETED, true, null);
         } else if (commit) {
             queue.dequeue().remove(entry, RemovalReason.ACKNOWLEDGED, false, null);
-        } else if (countFailure(entry, null)) {
+        } else if (applyReturn(entry, ReturnReason.INTERRUPTED, null)) { // the branch has outlived its broker
             requeue(entry);
         }
     }
@@ -174,6 +174,22 @@ public final class AckHandler {
     private static boolean isUndeliverableHere(Outcome outcome) {
         return outcome == Outcome.REQUEUED_ELSEWHERE || outcome == Outcome.RELEASED_ELSEWHERE
                 || outcome == Outcome.RETURNED_ELSEWHERE;
+    }
+
+    /** Applies the effect of a return; returns false if the message has left the queue instead. */
+    private boolean applyReturn(QueueEntry entry, ReturnReason reason, @Nullable Completion completion) {
+        return switch (reason.effect()) {
+            case NONE -> true;
+            case ACQUIRED -> {
+                entry.setAcquired(true);
+                yield true;
+            }
+            case REDELIVERED -> {
+                entry.markRedelivered();
+                yield true;
+            }
+            case FAILED_ATTEMPT -> countFailure(entry, completion);
+        };
     }
 
     /** Counts a failed delivery; at the delivery limit, dead-letters the message and returns false. */

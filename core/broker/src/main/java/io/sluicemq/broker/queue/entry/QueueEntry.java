@@ -476,7 +476,10 @@ public final class QueueEntry implements Delivery, Runnable {
         }
         boolean failed =
                 outcome == Outcome.DECLINED && (isUnsettledCopy() || queue.options().redelivery().retry() == null);
-        this.outcome = (byte) (failed ? Outcome.REQUEUED : outcome).ordinal();
+        Outcome requested = failed ? Outcome.REQUEUED : outcome;
+        // Every protocol and transaction settles here, so none of them has to know why its connection ends.
+        boolean interrupted = requested.isFailedAttempt() && assignedConsumer().client().isInterrupted();
+        this.outcome = (byte) (interrupted ? Outcome.INTERRUPTED : requested).ordinal();
         this.completion = completion;
         state = SETTLING;
         assignedConsumer().clientLoop().send(queue.loop(), this);

@@ -60,9 +60,10 @@ public final class UnsettledCopies {
     /** Returns whether the consumer must receive the message again. */
     public boolean settle(QueueEntry copy, Outcome outcome) {
         unsettled--;
-        int count = copy.deliveryCount() + (outcome == Outcome.REQUEUED ? 1 : 0);
+        int count = copy.deliveryCount() + (outcome.isFailedAttempt() ? 1 : 0);
         QueueOptions options = copy.owner().options();
-        boolean again = (outcome == Outcome.REQUEUED || outcome == Outcome.RELEASED || outcome == Outcome.RETURNED)
+        boolean again = (outcome == Outcome.REQUEUED || outcome == Outcome.RELEASED || outcome == Outcome.RETURNED
+                || outcome == Outcome.INTERRUPTED)
                 && !(options.hasDeliveryLimit() && count > options.deliveryLimit());
         if (again && (count > 0 || copy.redelivered())) {
             recordFailure(copy.queuedMessage().priority(), copy.sequence(), count);

@@ -87,6 +87,7 @@ public abstract class ProtocolConnection implements ProtocolEngine, SessionListe
     /** Null unless the client has closed its socket, and its remaining input is being processed. */
     private Loop.@Nullable Timer drainTimeout;
     private boolean muted;
+    private boolean shutDown;
     private boolean releasing;
     private boolean sessionClosing;
 
@@ -473,7 +474,13 @@ public abstract class ProtocolConnection implements ProtocolEngine, SessionListe
     // ---- closing
 
     @Override
+    public final boolean isInterrupted() {
+        return shutDown || transport.isInterrupted();
+    }
+
+    @Override
     public final void shutdown(String reason) {
+        shutDown = true;
         onShutdown();
         onCloseRequested(reason);
     }

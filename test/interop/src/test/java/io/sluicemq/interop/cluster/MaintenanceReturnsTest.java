@@ -1,0 +1,176 @@
+package io.sluicemq.interop.cluster;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
+
+import com.rabbitmq.client.Channel;
+import com.rabbitmq.client.MessageProperties;
+import io.sluicemq.harness.EmbeddedCluster;
+import io.sluicemq.harness.JmsLibrary;
+import io.sluicemq.harness.StompClient;
+import io.sluicemq.testkit.TestDeadline;
+import jakarta.jms.Connection;
+import jakarta.jms.JMSException;
+import jakarta.jms.Session;
+import java.net.InetAddress;
+import java.net.Socket;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.CountDownLatch;
+import java.util.concurrent.TimeUnit;
+import java.util.stream.IntStream;
+import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
+
+/** Planned work on a cluster costs an application only a reconnect. No queue has a dead-letter target. */
+@Tag("full")
+class MaintenanceReturnsTest {
+
+    private static EmbeddedCluster cluster;
+
+    @BeforeAll
+    static void start(@TempDir Path directory) throws Exception {
+        cluster = new EmbeddedCluster(directory, "a", "b", "c");
+        cluster.startAll();
+    }
+
+    @BeforeEach
+    void leadOnFirstNode() {
+        lead("a");
+    }
+
+    @AfterAll
+    static void stop() {
+        cluster.close();
+    }
+
+    private static void lead(String leader) {
+        cluster.lead(leader);
+        awaitFollowersOf(leader);
+    }
+
+    private static void awaitFollowersOf(String leader) {
+        await().atMost(TestDeadline.DURATION).until(() -> List.of("a", "b", "c").stream()
+                .allMatch(node -> leader.equals(cluster.admin(node).status().leader())
+                        && cluster.acceptsConnections(node)));
+    }
+
+    private static void restart(String node) throws Exception {
+        cluster.stop(node);
+        String leader = cluster.awaitSuccessor(node);
+        cluster.start(node);
+        awaitFollowersOf(leader);
+    }
+
+    private static List<String> fill(String queue, int deliveryLimit, int count) throws Exception {
+        Channel channel = cluster.connect("a").createChannel();
+        channel.queueDeclare(queue, true, false, false,
+                Map.of("x-queue-type", "quorum", "x-delivery-limit", deliveryLimit));
+        channel.confirmSelect();
+        List<String> bodies = IntStream.range(0, count).mapToObj(Integer::toString).toList();
+        for (String body : bodies) {
+            channel.basicPublish("", queue, MessageProperties.PERSISTENT_TEXT_PLAIN, body.getBytes(UTF_8));
+        }
+        channel.waitForConfirmsOrDie(TestDeadline.MILLIS);
+        return bodies;
+    }
+
+    /** Returns the bodies that a new consumer receives and does not acknowledge. */
+    private static List<String> prefetch(Channel channel, String queue, int count) throws Exception {
+        List<String> bodies = new ArrayList<>();
+        CountDownLatch received = new CountDownLatch(count);
+        channel.basicQos(count);
+        channel.basicConsume(queue, false, (_, delivery) -> {
+            bodies.add(new String(delivery.getBody(), UTF_8));
+            received.countDown();
+        }, _ -> {});
+        assertThat(received.await(TestDeadline.MILLIS, TimeUnit.MILLISECONDS)).as(queue).isTrue();
+        return bodies;
+    }
+
+    @Test
+    void shouldKeepThePrefetchOfABusyConsumerOverThreeTransfers() throws Exception {
+        List<String> confirmed = fill("orders", 2, 1_000);
+
+        for (String successor : List.of("b", "c", "a")) {
+            prefetch(cluster.connect("a").createChannel(), "orders", 250);
+            lead(successor);
+        }
+
+        Channel channel = cluster.connect("a").createChannel();
+        assertThat(channel.messageCount("orders")).isEqualTo(1_000);
+        assertThat(prefetch(channel, "orders", 1_000)).isEqualTo(confirmed);
+    }
+
+    /** The clients use the follower b, and the leader is a. */
+    @ParameterizedTest
+    @ValueSource(strings = {"a", "b"})
+    void shouldCountNoAttemptInTheTransactionsOfAnyProtocolWhenANodeStops(String node) throws Exception {
+        List<String> queues = new ArrayList<>(List.of("rabbit-" + node, "stomp-" + node));
+        fill(queues.get(0), 0, 3);
+        Channel transacted = cluster.connect("b").createChannel();
+        transacted.txSelect();
+        prefetch(transacted, queues.get(0), 3);
+        transacted.basicAck(1, false);
+        fill(queues.get(1), 0, 3);
+        receiveWithStomp(queues.get(1));
+        for (JmsLibrary library : List.of(JmsLibrary.AMQP010, JmsLibrary.AMQP10, JmsLibrary.CORE,
+                JmsLibrary.OPENWIRE)) {
+            queues.add(library + "-" + node);
+            fill(queues.getLast(), 0, 3);
+            Connection connection = library.connect(cluster.port("b"), false);
+            cluster.closing(() -> closeDisconnected(connection));
+            Session session = connection.createSession(true, Session.SESSION_TRANSACTED);
+            assertThat(session.createConsumer(library.queue(session, queues.getLast())).receive(TestDeadline.MILLIS))
+                    .isNotNull();
+        }
+
+        restart(node);
+
+        Channel channel = cluster.connect("c").createChannel();
+        for (String queue : queues) {
+            assertThat(prefetch(channel, queue, 3)).containsExactlyInAnyOrder("0", "1", "2");
+        }
+    }
+
+    private static void closeDisconnected(Connection connection) {
+        try {
+            connection.close();
+        } catch (JMSException expected) {
+            // Some libraries release their threads, and then report that the broker has closed the connection.
+        }
+    }
+
+    private static Socket receiveWithStomp(String queue) throws Exception {
+        Socket socket = cluster.closing(new Socket(InetAddress.getLoopbackAddress(), cluster.port("b")));
+        StompClient client =
+                cluster.closing(new StompClient(socket, TestDeadline.DURATION, "login", "guest", "passcode", "guest"));
+        client.subscribe("s", "/amq/queue/" + queue, "ack", "client-individual");
+        client.receive("s");
+        return socket;
+    }
+
+    @Test
+    void shouldCountTheAttemptOfARelayedClientThatDropsItsSocket() throws Exception {
+        fill("poison", 1, 1);
+        receiveWithStomp("poison").close();
+
+        Channel channel = cluster.connect("b").createChannel();
+        await().atMost(TestDeadline.DURATION).until(() -> channel.messageCount("poison") == 1);
+        assertThat(channel.basicGet("poison", false).getProps().getHeaders().get("x-delivery-count")).hasToString("1");
+        lead("c");
+
+        Channel next = cluster.connect("b").createChannel();
+        next.basicReject(next.basicGet("poison", false).getEnvelope().getDeliveryTag(), true);
+        assertThat(next.basicGet("poison", false)).isNull();
+    }
+}
