@@ -36,6 +36,9 @@ listeners:
     #host: "127.0.0.1"
     # TCP port to listen on. 0 picks a free port.
     #port: 5672
+    # The [protocols](security.md#protocols-of-a-listener) that the port serves. `websocket` carries only the
+    # others in the list.
+    #protocols: [amqp-0-9-1, amqp-0-10, amqp-1-0, core, openwire, stomp, mqtt, websocket]
     # If present, the port accepts only TLS 1.2 or 1.3.
     #tls:
       # PEM file with the server certificate, followed by any intermediate certificates, or a PKCS#12 or JKS

@@ -448,6 +448,9 @@ public enum LogEvent {
     PROXY_HEADER_INVALID(7208, Level.WARN,
             "A connection from one of `trusted-proxies` did not start with a valid PROXY header, and was closed.",
             "Enable the [PROXY protocol](../guides/security.md#proxies) in the proxy."),
+    PROTOCOL_REFUSED(7209, Level.WARN,
+            "A client used a protocol that its listener does not serve, and was disconnected.",
+            "Correct the client's port, or add to the listener's [protocols](security.md#protocols-of-a-listener)."),
 
     // ---- 8: bridges and federation
 

@@ -49,6 +49,7 @@ final class ListenerConnectionRegistry {
     private final LongAdder bytesIn = new LongAdder();
     private final LongAdder bytesOut = new LongAdder();
     private final LogRateLimiter limitLog = new LogRateLimiter(TimeUnit.SECONDS.toNanos(10));
+    private final LogRateLimiter refusedProtocolLog = new LogRateLimiter(TimeUnit.SECONDS.toNanos(10));
     private final LogRateLimiter certificateLog = new LogRateLimiter(TimeUnit.SECONDS.toNanos(10));
     private final LogRateLimiter tlsLog = new LogRateLimiter(TimeUnit.SECONDS.toNanos(10));
     private final LogRateLimiter memoryLog = new LogRateLimiter(TimeUnit.SECONDS.toNanos(10), 10);
@@ -171,6 +172,10 @@ final class ListenerConnectionRegistry {
 
     void unknownProtocol() {
         unknownProtocol.increment();
+    }
+
+    LogRateLimiter refusedProtocolLog() {
+        return refusedProtocolLog;
     }
 
     void read(int bytes) {

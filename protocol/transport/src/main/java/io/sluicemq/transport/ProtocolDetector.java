@@ -55,6 +55,10 @@ final class ProtocolDetector {
         for (Protocol protocol : protocols) {
             Protocol.Match match = protocol.match(in);
             if (match == Protocol.Match.YES) {
+                if (!ProtocolFilter.admits(connection, protocol, connections.refusedProtocolLog())) {
+                    rejectProtocol();
+                    return false;
+                }
                 connection.start(() -> protocol.open(connection));
                 LOG.debug("{}: Detected protocol {}", connection.name(), protocol.name());
                 return true;
@@ -100,7 +104,7 @@ final class ProtocolDetector {
     void rejectProtocol() {
         LOG.debug("{}: Unsupported protocol header; closing connection", connection.name());
         connections.unknownProtocol();
-        connection.out().writeBytes(protocols.getFirst().protocolHeader());
+        connection.out().writeBytes(ProtocolFilter.supportedHeader(connection.peer().policy(), protocols));
         connection.close();
     }
 }

@@ -3,6 +3,7 @@ package io.sluicemq.transport;
 import io.netty.buffer.ByteBuf;
 import io.netty.buffer.ByteBufUtil;
 import io.sluicemq.api.auth.Authenticator;
+import io.sluicemq.api.auth.ListenerProtocol;
 import io.sluicemq.api.auth.LoginPolicy;
 import io.sluicemq.api.transport.TransportConnection;
 import io.sluicemq.api.transport.TransportConnection.EntryPoint;
@@ -10,7 +11,9 @@ import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.util.List;
 import java.util.Objects;
+import java.util.Set;
 import java.util.concurrent.ThreadLocalRandom;
+import java.util.stream.Collectors;
 import javax.security.auth.x500.X500Principal;
 import org.jspecify.annotations.Nullable;
 
@@ -18,7 +21,8 @@ import org.jspecify.annotations.Nullable;
  * Identifies a relayed client to the leader, which responds with {@link #ACCEPTED}. The encoding is {@code SMR2}, a
  * 32-bit length, the loopback and TLS flags, and six length-prefixed fields: connection name, address, certificate
  * subject, the relaying node, and the anonymous user and mechanisms of the listener's {@link LoginPolicy}. The ID, the
- * flag {@code closed} and the flag of the policy follow. A reader skips further bytes, which a later release may add.
+ * flag {@code closed}, and the flag and protocols of the policy follow.
+ * A reader skips further bytes, which a later release may add.
  *
  * @param connection the name of the client's connection to the follower
  * @param id a random number that identifies the relayed connection
@@ -71,6 +75,7 @@ public record RelayHeader(
         writeField(out, Objects.requireNonNullElse(policy.anonymousUser(), "").getBytes(StandardCharsets.UTF_8));
         writeField(out, String.join(" ", policy.mechanisms()).getBytes(StandardCharsets.UTF_8));
         out.writeLong(id).writeBoolean(closed).writeBoolean(policy.ignoresCredentials());
+        writeField(out, String.join(" ", ListenerProtocol.labels(policy.protocols())).getBytes(StandardCharsets.UTF_8));
         out.setInt(start - Integer.BYTES, out.writerIndex() - start);
     }
 
@@ -105,12 +110,19 @@ public record RelayHeader(
             long id = fields.readLong();
             boolean closed = fields.readBoolean();
             var policy = new LoginPolicy(user.isEmpty() ? null : user,
-                    mechanisms.isEmpty() ? List.of() : List.of(mechanisms.split(" ")), fields.readBoolean());
+                    mechanisms.isEmpty() ? List.of() : List.of(mechanisms.split(" ")), fields.readBoolean(), null,
+                    readProtocols(fields));
             return new RelayHeader(
                     connection, new Authenticator.Peer(address, loopback, certificate, policy), entryPoint, id, closed);
         } catch (IndexOutOfBoundsException | IllegalArgumentException e) {
             throw new IOException("malformed field", e);
         }
+    }
+
+    /** Omits the protocols that only a later release knows. */
+    private static Set<ListenerProtocol> readProtocols(ByteBuf in) {
+        List<String> labels = List.of(readField(in).toString(StandardCharsets.UTF_8).split(" "));
+        return ListenerProtocol.ALL.stream().filter(each -> labels.contains(each.label())).collect(Collectors.toSet());
     }
 
     /** Reads what {@link #writeField} has written, without copying it. */

@@ -408,7 +408,8 @@ final class BrokerRuntime {
     List<ListenerView> listenerViews() {
         List<ListenerView> views = new ArrayList<>();
         listenerConfigs().forEach(each -> views.add(new ListenerView(
-                each.name(), each.scheme(), each.address().host(), listener(each.name()).address().getPort())));
+                each.name(), each.scheme(), each.address().host(), listener(each.name()).address().getPort(),
+                each.tls() != null, each.protocols())));
         management.httpView().ifPresent(views::add);
         management.metricsView().ifPresent(views::add);
         return views;

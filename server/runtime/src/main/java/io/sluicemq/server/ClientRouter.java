@@ -1,5 +1,6 @@
 package io.sluicemq.server;
 
+import io.sluicemq.api.auth.ListenerProtocol;
 import io.sluicemq.api.link.LinkUrl;
 import io.sluicemq.api.transport.Protocol;
 import io.sluicemq.base.LogEvent;
@@ -16,6 +17,7 @@ import io.sluicemq.transport.TcpConnector;
 import io.sluicemq.transport.TcpListener;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.Comparator;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -64,7 +66,10 @@ final class ClientRouter implements CoreClusterView {
         this.connector = new TcpConnector(loops, runtime.config().limits().handshakeTimeout());
         Protocol refusal = new CoreRefusal();
         this.relay = new ClientRelay(localNode(), loops.all(), connector, refusal);
-        this.clientUri = listeners.stream()
+        // Core clients fail over to this address.
+        this.clientUri = runtime.listenerConfigs().stream()
+                .sorted(Comparator.comparing(each -> !each.protocols().contains(ListenerProtocol.CORE)))
+                .map(each -> runtime.listener(each.name()))
                 .map(each -> new LinkUrl(each.tls() != null, config.ownAddress().host(), each.address().getPort()))
                 .map(LinkUrl::toString)
                 .findFirst()

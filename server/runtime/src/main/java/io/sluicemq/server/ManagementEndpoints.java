@@ -29,6 +29,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
 import java.util.Optional;
+import java.util.Set;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -164,12 +165,13 @@ final class ManagementEndpoints {
     Optional<ListenerView> httpView() {
         HttpConfig config = started.config().http();
         return Optional.ofNullable(http)
-                .map(server -> new ListenerView("http", config.scheme(), config.address().host(), server.port()));
+                .map(server -> new ListenerView("http", config.scheme(), config.address().host(), server.port(),
+                        config.tls() != null, Set.of()));
     }
 
     Optional<ListenerView> metricsView() {
         return Optional.ofNullable(metrics).map(port -> new ListenerView("metrics", "http",
-                started.config().http().address().host(), port.socket().socket().getLocalPort()));
+                started.config().http().address().host(), port.socket().socket().getLocalPort(), false, Set.of()));
     }
 
     void onUsersChanged() {

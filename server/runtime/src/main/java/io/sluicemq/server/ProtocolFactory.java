@@ -1,6 +1,7 @@
 package io.sluicemq.server;
 
 import io.sluicemq.api.auth.Authenticator;
+import io.sluicemq.api.auth.ListenerProtocol;
 import io.sluicemq.api.message.MessageFilter;
 import io.sluicemq.api.message.MessageFormat;
 import io.sluicemq.api.session.Broker;
@@ -29,7 +30,7 @@ import java.util.function.Supplier;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
-/** Creates the protocols that every listener serves, with their configured limits. */
+/** Creates the protocols that a listener can serve, with their configured limits. */
 final class ProtocolFactory {
 
     private final List<ProtocolProvider> providers;
@@ -80,12 +81,21 @@ final class ProtocolFactory {
     List<Protocol> create(Broker broker, Authenticator authenticator) {
         return providers.stream()
                 .map(provider -> provider.create(new ProtocolContext(broker, authenticator, settings)))
+                .map(ProtocolFactory::requireListed)
                 .toList();
+    }
+
+    /** No listener could refuse a protocol that is missing from {@link ListenerProtocol}. */
+    private static Protocol requireListed(Protocol protocol) {
+        if (ListenerProtocol.named(protocol.name()).isEmpty()) {
+            throw new IllegalStateException(protocol.name() + " is not a ListenerProtocol");
+        }
+        return protocol;
     }
 
     /** Returns the protocols, followed by a WebSocket that can carry each of them. */
     List<Protocol> withWebSocket(List<Protocol> protocols) {
         Protocol webSocket = new WebSocketProtocol(protocols, webSocketOrigins, settings.handshakeTimeout());
-        return Stream.concat(protocols.stream(), Stream.of(webSocket)).toList();
+        return Stream.concat(protocols.stream(), Stream.of(requireListed(webSocket))).toList();
     }
 }

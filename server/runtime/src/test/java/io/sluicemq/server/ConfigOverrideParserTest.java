@@ -83,7 +83,7 @@ class ConfigOverrideParserTest {
             limits.heartbeet=1s | unknown key 'heartbeet' in limits: did you mean 'heartbeat'?
             limits.heartbeat=fast | limits.heartbeat is 'fast': expected a duration in whole seconds such as 60s or 5m, from 0s to 65535s
             limits.heartbeat.x=1 | limits.heartbeat is a single value and has no nested keys
-            listeners.amqp=1 | listeners.amqp is a section: append one of its keys: host, port, tls, anonymous-user, anonymous-password, ignore-credentials, sasl-mechanisms, trusted-proxies
+            listeners.amqp=1 | listeners.amqp is a section: append one of its keys: host, port, protocols, tls, anonymous-user, anonymous-password, ignore-credentials, sasl-mechanisms, trusted-proxies
             users.ann.loopback-only=true | users is a list: select an element with users[name].KEY
             users[ann].password=x | users[ann].password is secret and command lines are visible to all local users: set it in the configuration file or an environment variable
             users=[] | users is secret and command lines are visible to all local users: set it in the configuration file or an environment variable

@@ -1,5 +1,12 @@
 package io.sluicemq.harness;
 
+import com.rabbitmq.client.ConnectionFactory;
+import io.sluicemq.testkit.TestDeadline;
+import org.eclipse.paho.mqttv5.client.MqttClient;
+import org.eclipse.paho.mqttv5.client.MqttConnectionOptions;
+import org.eclipse.paho.mqttv5.client.persist.MemoryPersistence;
+import org.eclipse.paho.mqttv5.common.MqttException;
+
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import com.rabbitmq.client.ConnectionFactory;
@@ -37,6 +44,13 @@ public final class RealClients {
         options.setUserName(broker.user());
         options.setPassword(broker.password().getBytes(UTF_8));
         client.connect(options);
+        return client;
+    }
+
+    /** Returns an unconnected client for a URI such as {@code ws://127.0.0.1:1883}. */
+    public static MqttClient paho(String uri, String clientId) throws MqttException {
+        MqttClient client = new MqttClient(uri, clientId, new MemoryPersistence());
+        client.setTimeToWait(TestDeadline.MILLIS);
         return client;
     }
 }

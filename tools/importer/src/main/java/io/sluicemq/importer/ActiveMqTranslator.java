@@ -158,7 +158,8 @@ final class ActiveMqTranslator {
             connector.approximated("list the origins of your web pages in websocket-origins");
         }
         int port = uri.portOr(61616);
-        config.listener(connector, connector.text("name", "port-" + port), uri.host(), port, clientAuth);
+        config.listener(connector, connector.text("name", "port-" + port), uri.host(), port,
+                SourceProtocols.ofActiveMq(connector, uri.scheme()), clientAuth);
         SettingMapping.apply(TRANSPORT, connector, config.root);
     }
 

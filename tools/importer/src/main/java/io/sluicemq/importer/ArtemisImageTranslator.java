@@ -9,7 +9,6 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.Map;
 import java.util.Set;
 import java.util.stream.Stream;
 
@@ -19,8 +18,15 @@ public final class ArtemisImageTranslator {
     private static final String INSTANCE = "/var/lib/artemis-instance/";
     private static final String DEFAULT_LOGIN = "artemis";
     private static final int HTTP_PORT = 8161;
-    private static final List<Map.Entry<String, Integer>> ACCEPTORS = List.of(Map.entry("artemis", 61_616),
-            Map.entry("amqp", 5672), Map.entry("stomp", 61_613), Map.entry("hornetq", 5445), Map.entry("mqtt", 1883));
+
+    private record Acceptor(String name, int port, List<String> protocols) {}
+
+    private static final List<Acceptor> ACCEPTORS = List.of(
+            new Acceptor("artemis", 61_616, SourceProtocols.ARTEMIS_DEFAULT),
+            new Acceptor("amqp", 5672, List.of("AMQP")),
+            new Acceptor("stomp", 61_613, List.of("STOMP")),
+            new Acceptor("hornetq", 5445, List.of("HORNETQ", "STOMP")),
+            new Acceptor("mqtt", 1883, List.of("MQTT")));
 
     /** The options of {@code artemis create} that change neither delivery nor access. */
     private static final String HARMLESS_OPTION = "--(http-host|host)[= ]+0\\.0\\.0\\.0|--name[= ]+\\S+"
@@ -82,10 +88,12 @@ public final class ArtemisImageTranslator {
 
     private static ImportedConfig configuration(String user, boolean anonymous) {
         ImportedConfig config = new ImportedConfig();
-        for (Map.Entry<String, Integer> acceptor : ACCEPTORS) {
+        for (Acceptor acceptor : ACCEPTORS) {
             // Artemis' guest login also accepts wrong credentials.
-            config.root.at("listeners").at(acceptor.getKey()).put("host", RabbitMqConfTranslator.ALL_INTERFACES)
-                    .put("port", acceptor.getValue()).put("anonymous-user", anonymous ? user : null)
+            OutputNode listener = config.root.at("listeners").at(acceptor.name());
+            ImportedConfig.endpoint(listener, RabbitMqConfTranslator.ALL_INTERFACES, acceptor.port(),
+                    SourceProtocols.ofArtemis(acceptor.protocols()));
+            listener.put("anonymous-user", anonymous ? user : null)
                     .put("ignore-credentials", anonymous ? true : null);
         }
         config.root.at("http").put("host", RabbitMqConfTranslator.ALL_INTERFACES).put("port", HTTP_PORT);

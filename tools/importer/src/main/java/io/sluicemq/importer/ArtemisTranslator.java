@@ -1,5 +1,21 @@
 package io.sluicemq.importer;
 
+import io.sluicemq.api.auth.ListenerProtocol;
+import io.sluicemq.importer.ImportNote.Kind;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
+import java.util.function.Consumer;
+import java.util.regex.Pattern;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+
 import static io.sluicemq.importer.ImportedConfig.withoutPrefix;
 
 import io.sluicemq.importer.ImportNote.Kind;
@@ -8,7 +24,6 @@ import java.util.HashMap;
 import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.List;
-import java.util.Locale;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
@@ -20,6 +35,8 @@ import org.jspecify.annotations.Nullable;
 
 /** Translates Artemis's broker.xml and the files of HornetQ, from which its format descends. */
 final class ArtemisTranslator {
+
+    static final String ONLY_CORE = "serves only Core; add any other protocol of its clients to 'protocols'";
 
     /** Elements that only group settings. */
     private static final List<String> CONTAINERS =
@@ -234,19 +251,29 @@ final class ArtemisTranslator {
         if (!uri.scheme().equals("tcp")) {
             throw acceptor.unsupported("only TCP is supported; an embedded SluiceMQ broker also uses a port");
         }
-        acceptor.find("protocols", "protocol").ifPresent(protocols -> {
-            List<String> names = protocols.words().stream().map(name -> name.toUpperCase(Locale.ROOT)).toList();
-            if (names.stream().anyMatch(name -> name.startsWith("STOMP"))) {
-                config.root.at("stomp").put("bare-names", "topic");
-            }
-            protocols.approximated("every listener accepts all protocols");
-        });
+        Optional<List<String>> named = acceptor.find("protocols", "protocol").map(SourceProtocols::namesIn);
+        Set<ListenerProtocol> protocols = SourceProtocols.ofArtemis(named.orElseGet(() -> defaultProtocols(acceptor)));
+        if (named.isPresent() && protocols.contains(ListenerProtocol.STOMP)) {
+            config.root.at("stomp").put("bare-names", "topic");
+        }
         String clientAuth = isSet(acceptor, "sslEnabled", "ssl-enabled")
                 ? ImportedConfig.clientAuth(isSet(acceptor, "needClientAuth", "need-client-auth"),
                         isSet(acceptor, "wantClientAuth", "want-client-auth"))
                 : null;
-        config.listener(acceptor, acceptor.text("name", "port-" + uri.port()), uri.host(), uri.port(), clientAuth);
+        config.listener(acceptor, acceptor.text("name", "port-" + uri.port()), uri.host(), uri.port(), protocols,
+                clientAuth);
         SettingMapping.apply(ACCEPTOR, acceptor, config.root);
+    }
+
+    /** An acceptor without a URI is HornetQ's, which served only Core by default before version 2.4. */
+    private static List<String> defaultProtocols(SourceNode acceptor) {
+        if (!acceptor.text().isEmpty()) {
+            return SourceProtocols.ARTEMIS_DEFAULT;
+        } else if (acceptor.all("param").stream().anyMatch(param -> param.get("key").text().matches("protocols?"))) {
+            throw acceptor.unsupported("its protocols are unknown");
+        }
+        acceptor.approximated(ONLY_CORE);
+        return List.of("CORE");
     }
 
     private void address(SourceNode address) {

@@ -1,5 +1,6 @@
 package io.sluicemq.importer;
 
+import io.sluicemq.api.auth.ListenerProtocol;
 import io.sluicemq.base.WildcardPattern;
 import io.sluicemq.base.option.ConfigProblem;
 import io.sluicemq.server.ConfigInspector;
@@ -108,10 +109,17 @@ final class ImportedConfig {
                 new OutputNode(source).put("name", name).put("type", type).put("filter", filter));
     }
 
+    /** Sets the keys that every translated listener needs, and returns the listener. */
+    static OutputNode endpoint(OutputNode listener, String host, int port, Set<ListenerProtocol> protocols) {
+        return listener.put("host", host.replaceAll("[\\[\\]]", "")).put("port", port)
+                .put("protocols", ListenerProtocol.labels(protocols));
+    }
+
     /** Adds a listener. One with TLS is commented out if the source does not tell how to open its key stores. */
-    void listener(SourceNode source, String name, String host, int port, @Nullable String clientAuth) {
+    void listener(SourceNode source, String name, String host, int port, Set<ListenerProtocol> protocols,
+            @Nullable String clientAuth) {
         expectUsers(source);
-        OutputNode listener = new OutputNode(source).put("host", host.replaceAll("[\\[\\]]", "")).put("port", port);
+        OutputNode listener = endpoint(new OutputNode(source), host, port, protocols);
         root.at("listeners").add(name, listener);
         if (clientAuth != null && !addKeyStores(listener, sslContext == null ? source : sslContext, clientAuth)) {
             listener.at("tls").put("certificate", "server.pem").put("key", "server.key");

@@ -57,7 +57,8 @@ final class RabbitMqConfTranslator {
         listeners.forEach(node -> node.translate(this::listener));
         if (!listeners.isEmpty() && listeners.stream().noneMatch(node -> node.name().startsWith("listeners.tcp"))) {
             // RabbitMQ keeps its default listener beside the others.
-            config.listener(listeners.getFirst(), "amqp", ALL_INTERFACES, 5672, null);
+            config.listener(listeners.getFirst(), "amqp", ALL_INTERFACES, 5672,
+                    SourceProtocols.ofRabbitMq("listeners.tcp"), null);
         }
     }
 
@@ -78,9 +79,9 @@ final class RabbitMqConfTranslator {
             throw node.invalid("a port, or an address and a port");
         }
         String name = listenerName(node.name());
-        OutputNode listener = new OutputNode(node)
-                .put("host", Objects.requireNonNullElse(address.group(1), ALL_INTERFACES).replaceAll("[\\[\\]]", ""))
-                .put("port", Integer.parseInt(address.group(2)));
+        OutputNode listener = ImportedConfig.endpoint(new OutputNode(node),
+                Objects.requireNonNullElse(address.group(1), ALL_INTERFACES), Integer.parseInt(address.group(2)),
+                SourceProtocols.ofRabbitMq(node.name()));
         if (node.name().contains("listeners.ssl")) {
             tls(listener.at("tls"));
         }

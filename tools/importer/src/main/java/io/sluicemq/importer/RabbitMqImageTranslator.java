@@ -164,7 +164,7 @@ public final class RabbitMqImageTranslator {
                         .ifPresent(listener -> node.translate(_ -> listener(node, listener)));
             }
         }
-        // Every listener serves STOMP, and the plugin can be enabled while the broker runs.
+        // The STOMP plugin can be enabled while the broker runs.
         config.root.at("stomp").put("nack", flag("stomp.default_nack_requeue", true) ? "requeue" : "dead-letter");
     }
 
@@ -185,8 +185,9 @@ public final class RabbitMqImageTranslator {
             port.skip(Kind.NOT_NEEDED, "the listener is disabled");
             return;
         }
-        OutputNode listener = new OutputNode(port).put("port", port.port())
-                .put("host", conf.text(section + ".ip", RabbitMqConfTranslator.ALL_INTERFACES));
+        OutputNode listener = ImportedConfig.endpoint(new OutputNode(port),
+                conf.text(section + ".ip", RabbitMqConfTranslator.ALL_INTERFACES), port.port(),
+                SourceProtocols.ofRabbitMq(section));
         if (section.endsWith(".ssl")) {
             OutputNode tls = serverCertificate(listener.at("tls"), section);
             if (conf.text(section + ".verify", "").equals("verify_peer")) {
@@ -220,6 +221,10 @@ public final class RabbitMqImageTranslator {
         List<String> mechanisms = new ArrayList<>(List.of("PLAIN", "AMQPLAIN", "ANONYMOUS"));
         String user = conf.text("anonymous_login_user", GUEST);
         String password = conf.text("anonymous_login_pass", GUEST);
+        if (plugin.equals("stomp")) { // the anonymous login is for AMQP and MQTT, and STOMP has its own default
+            user = user.equals(NONE) ? NONE : GUEST;
+            password = GUEST;
+        }
         if (!plugin.isEmpty()) {
             user = plugin.equals("mqtt") && !flag("mqtt.allow_anonymous", true)
                     ? NONE

@@ -98,5 +98,10 @@ final class WildFlySubsystem {
         added.add("name", transport.location(), transport.get("name").text());
         transport.each("param",
                 param -> added.add(param.get("name", "key").text(), param.location(), param.get("value").text()));
+        if (kind.equals("acceptor") && !added.has("protocols") && !added.has("protocol")) {
+            // The other protocols depend on the modules that the server has.
+            added.add("protocols", transport.location(), "CORE");
+            transport.approximated(ArtemisTranslator.ONLY_CORE);
+        }
     }
 }

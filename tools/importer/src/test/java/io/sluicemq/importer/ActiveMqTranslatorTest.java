@@ -34,8 +34,10 @@ class ActiveMqTranslatorTest extends ImportFixture {
 
         assertOutput("""
                 listeners:
-                  openwire: {host: 0.0.0.0, port: 61616, anonymous-user: anonymous, ignore-credentials: true}
-                  stomp: {host: 0.0.0.0, port: 61613, anonymous-user: anonymous, ignore-credentials: true}
+                  openwire: {host: 0.0.0.0, port: 61616, protocols: [openwire],
+                             anonymous-user: anonymous, ignore-credentials: true}
+                  stomp: {host: 0.0.0.0, port: 61613, protocols: [stomp],
+                          anonymous-user: anonymous, ignore-credentials: true}
                 users: [{name: anonymous, no-password: true}]
                 limits: {max-connections: 1000, message-memory: 55%}
                 storage: {max-size: 100GiB}

@@ -153,7 +153,9 @@ class ArtemisTranslatorTest extends ImportFixture {
                 """);
 
         assertOutput("""
-                listeners: {all: {host: 0.0.0.0, port: 61616}, mqtt: {host: 0.0.0.0, port: 1883}}
+                listeners:
+                  all: {host: 0.0.0.0, port: 61616, protocols: [core, stomp, websocket]}
+                  mqtt: {host: 0.0.0.0, port: 1883, protocols: [mqtt, websocket]}
                 stomp: {bare-names: topic}
                 auto-create-queues: false
                 address-settings:
@@ -171,7 +173,7 @@ class ArtemisTranslatorTest extends ImportFixture {
                 + " redelivery-delay: 5s"));
         assertThat(result.yaml()).contains("#       client-auth: required");
         assertReported("broker.xml:2: not needed", "broker.xml:4: approximated: no users were imported",
-                "broker.xml:5: approximated", "broker.xml:6: unsupported: acceptor[tls]: commented out");
+                "broker.xml:6: unsupported: acceptor[tls]: commented out");
     }
 
     @Test
@@ -200,7 +202,7 @@ class ArtemisTranslatorTest extends ImportFixture {
                 """);
 
         assertOutput("""
-                listeners: {netty: {host: localhost, port: 5445}}
+                listeners: {netty: {host: localhost, port: 5445, protocols: [core, websocket]}}
                 users: [{name: ann, password: "007", groups: [writers]}]
                 groups:
                   - {name: readers, permissions: [{virtual-host: /, configure: [], write: [], read: ['queues:#']}]}

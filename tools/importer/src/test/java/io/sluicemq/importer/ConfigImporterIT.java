@@ -108,7 +108,7 @@ class ConfigImporterIT extends ImportFixture {
                 """);
 
         assertOutput("""
-                listeners: {a: {host: h, port: 1}}
+                listeners: {a: {host: h, port: 1, protocols: [openwire]}}
                 declarations: [{virtual-host: /, queues: [{name: q, max-priority: 9}]}]
                 """);
         assertReported("f:1: unsupported: physicalName/consumer.exclusive", "f:2: unsupported: bypass",
@@ -170,7 +170,8 @@ class ConfigImporterIT extends ImportFixture {
                 <acceptor name="c">tcp://${loop}:3</acceptor>
                 """, "site.properties", "port=${base}6\nbase=6161\nloop=${loop}");
 
-        assertOutput("listeners: {a: {host: localhost, port: 61616}}");
+        assertOutput("listeners: {a: {host: localhost, port: 61616,"
+                + " protocols: [amqp-1-0, core, openwire, stomp, mqtt, websocket]}}");
         assertReported("broker.xml:1: approximated: acceptor[a]: uses the default of the property host",
                 "broker.xml:2: unsupported: acceptor[b]: the property unknown has no value",
                 "broker.xml:3: unsupported: acceptor[c]: the property loop has no value");

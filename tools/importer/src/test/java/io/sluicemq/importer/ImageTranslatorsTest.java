@@ -65,7 +65,7 @@ class ImageTranslatorsTest {
         assertThat(setting()).isEqualTo(new Load(LoadSettings.builder().build()).loadFromString("""
                 listeners:
                   tcp-default: {host: 0.0.0.0, port: 5672, anonymous-user: guest, anonymous-password: guest,
-                                sasl-mechanisms: [PLAIN, AMQPLAIN]}
+                                sasl-mechanisms: [PLAIN, AMQPLAIN], protocols: [amqp-0-9-1, amqp-1-0]}
                 stomp: {nack: requeue}
                 address-settings: [{match: '#', consumer-timeout: 30m}]
                 http: {host: 0.0.0.0}
@@ -115,7 +115,8 @@ class ImageTranslatorsTest {
         assertThat(report())
                 .anyMatch(line -> line.startsWith("rabbitmq.config:3: approximated: disk_free_limit.relative"));
         assertThat(setting("listeners", "tcp-2"))
-                .isEqualTo(Map.of("host", "127.0.0.1", "port", 5674, "sasl-mechanisms", List.of("PLAIN")));
+                .isEqualTo(Map.of("host", "127.0.0.1", "port", 5674, "protocols", List.of("amqp-0-9-1", "amqp-1-0"),
+                        "sasl-mechanisms", List.of("PLAIN")));
         assertThat(setting("http", "port")).isEqualTo(8080);
         assertThat(plan.definitions().loopbackUsers()).containsExactly("ann");
         assertThat(plan.defaultUser().tags()).containsExactly("monitoring");
@@ -154,7 +155,8 @@ class ImageTranslatorsTest {
         assertThat((Map<?, ?>) setting("listeners")).hasSize(3);
         assertThat(setting("listeners", "mqtt-tcp-default", "port")).isEqualTo(1883);
         assertThat(setting("listeners", "web-mqtt-tcp"))
-                .isEqualTo(Map.of("host", "0.0.0.0", "port", 15_675, "sasl-mechanisms", List.of("PLAIN", "AMQPLAIN")));
+                .isEqualTo(Map.of("host", "0.0.0.0", "port", 15_675, "protocols", List.of("mqtt", "websocket"),
+                        "sasl-mechanisms", List.of("PLAIN", "AMQPLAIN")));
         assertThat(setting("websocket-origins")).isEqualTo(List.of("*"));
         assertThat(setting("http", "metrics-port")).isEqualTo(15_692);
     }
@@ -245,7 +247,10 @@ class ImageTranslatorsTest {
         assertThat(plan.report().refusals()).isEmpty();
         assertThat(plan.defaultUser()).extracting("name", "password").containsExactly("ann", "artemis");
         assertThat(setting("listeners", "artemis")).isEqualTo(
-                Map.of("host", "0.0.0.0", "port", 61_616, "anonymous-user", "ann", "ignore-credentials", true));
+                Map.of("host", "0.0.0.0", "port", 61_616, "anonymous-user", "ann", "ignore-credentials", true,
+                        "protocols", List.of("amqp-1-0", "core", "openwire", "stomp", "mqtt", "websocket")));
+        assertThat(setting("listeners", "mqtt", "protocols")).isEqualTo(List.of("mqtt", "websocket"));
+        assertThat(setting("listeners", "hornetq", "protocols")).isEqualTo(List.of("core", "stomp", "websocket"));
 
         write("../../var/lib/artemis-instance/etc-override/broker.xml", "<configuration/>");
         write("../../var/lib/artemis-instance/data/journal/server.lock", "");

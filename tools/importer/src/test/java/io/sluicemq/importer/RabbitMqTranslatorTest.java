@@ -189,7 +189,9 @@ class RabbitMqTranslatorTest extends ImportFixture {
                 """);
 
         assertOutput("""
-                listeners: {tcp-local: {host: 127.0.0.1, port: 5673}, mqtt-tcp-1: {host: 0.0.0.0, port: 1883}}
+                listeners:
+                  tcp-local: {host: 127.0.0.1, port: 5673, protocols: [amqp-0-9-1, amqp-1-0]}
+                  mqtt-tcp-1: {host: 0.0.0.0, port: 1883, protocols: [mqtt]}
                 users:
                   - {name: ann, password: 'se#cret', role: administrator, loopback-only: true,
                      permissions: [{virtual-host: /, configure: %1$s, write: %1$s, read: %1$s}]}

@@ -6,6 +6,7 @@ import io.sluicemq.adminapi.administration.HealthCheckResult;
 import io.sluicemq.api.admin.BrokerAdmin;
 import io.sluicemq.api.admin.NotReadyReason;
 import io.sluicemq.api.admin.ServerAdmin;
+import io.sluicemq.api.auth.ListenerProtocol;
 import io.sluicemq.management.http.route.ApiRequest;
 import io.sluicemq.management.http.route.ApiResponse;
 import io.sluicemq.management.http.route.HttpRoute;
@@ -124,7 +125,7 @@ public record RabbitMqHealthHttpRoutes(BrokerAdmin broker, ServerAdmin server, H
 
     private HealthCheckResult protocols(ApiRequest call) {
         List<String> active =
-                server.listeners().stream().flatMap(each -> servedBy(each.protocol())).distinct().toList();
+                server.listeners().stream().flatMap(RabbitMqHealthHttpRoutes::servedBy).distinct().toList();
         List<String> missing = Stream.of(call.path("protocols").split(",", -1))
                 .filter(each -> !active.contains(protocol(each)))
                 .toList();
@@ -133,13 +134,20 @@ public record RabbitMqHealthHttpRoutes(BrokerAdmin broker, ServerAdmin server, H
                 : new HealthCheckResult("failed", NO_LISTENER, null, null, ApiJson.value(missing), null, active);
     }
 
-    /** A messaging listener detects the protocol, so it serves each one that RabbitMQ has a listener for. */
-    private static Stream<String> servedBy(String listener) {
-        return switch (protocol(listener)) {
-            case "amqp" -> Stream.of("amqp", "mqtt", "stomp", "http/web-mqtt", "http/web-stomp");
-            case "amqp/ssl" -> Stream.of("amqp/ssl", "mqtt/ssl", "stomp/ssl", "https/web-mqtt", "https/web-stomp");
-            default -> Stream.of(protocol(listener));
-        };
+    /** Returns RabbitMQ's names for those protocols of a listener that RabbitMQ has. */
+    private static Stream<String> servedBy(ServerAdmin.ListenerView listener) {
+        if (listener.protocols().isEmpty()) {
+            return Stream.of(listener.protocol());
+        }
+        String suffix = listener.tls() ? "/ssl" : "";
+        return listener.protocols().stream().sorted().flatMap(protocol -> switch (protocol) {
+            case AMQP_0_9_1, AMQP_1_0 -> Stream.of("amqp" + suffix);
+            case MQTT, STOMP -> Stream.of(protocol.label() + suffix);
+            case WEBSOCKET -> Stream.of(ListenerProtocol.MQTT, ListenerProtocol.STOMP)
+                    .filter(listener.protocols()::contains)
+                    .map(inner -> (listener.tls() ? "https" : "http") + "/web-" + inner.label());
+            case AMQP_0_10, CORE, OPENWIRE -> Stream.empty();
+        });
     }
 
     /** Returns RabbitMQ's name for any spelling of a protocol, such as {@code amqp091} or {@code amqp1.0}. */

@@ -47,7 +47,8 @@ public record OverviewInfo(
     /** @param lagNanos the time that the event loop took to respond */
     public record LoopInfo(int index, long queues, long connections, @JsonProperty("lagNanos") long lagNanos) {}
 
-    public record ListenerInfo(String node, String name, String protocol, String ipAddress, int port) {}
+    public record ListenerInfo(String node, String name, String protocol, String ipAddress, int port,
+            List<String> protocols) {}
 
     public record ExchangeTypeInfo(String name, boolean enabled) {}
 }

@@ -1,6 +1,7 @@
 package io.sluicemq.api.admin;
 
 import io.sluicemq.api.auth.Authenticator.Peer;
+import io.sluicemq.api.auth.ListenerProtocol;
 import io.sluicemq.api.blocking.BlockingEpisodes;
 import io.sluicemq.api.link.LinkAdmin;
 import io.sluicemq.api.shard.ShardAdmin;
@@ -12,6 +13,7 @@ import java.time.Instant;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import org.jspecify.annotations.Nullable;
 
@@ -134,8 +136,14 @@ public interface ServerAdmin {
      */
     void setVirtualHostLimit(AdminCaller caller, String virtualHost, String limit, Optional<Long> max);
 
-    /** A listening port. The protocol is, for example, {@code amqp}, {@code amqps} or {@code http}. */
-    record ListenerView(String name, String protocol, String host, int port) {}
+    /**
+     * A listening port.
+     *
+     * @param protocol the scheme, such as {@code amqp}, {@code mqtts} or {@code http}
+     * @param protocols the messaging protocols; empty for HTTP
+     */
+    record ListenerView(String name, String protocol, String host, int port, boolean tls,
+            Set<ListenerProtocol> protocols) {}
 
     /**
      * The result of a configuration reload.

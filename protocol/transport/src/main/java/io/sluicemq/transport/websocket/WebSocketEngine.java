@@ -1,5 +1,19 @@
 package io.sluicemq.transport.websocket;
 
+import io.netty.buffer.ByteBuf;
+import io.netty.buffer.Unpooled;
+import io.sluicemq.api.transport.Protocol;
+import io.sluicemq.api.transport.ProtocolEngine;
+import io.sluicemq.api.transport.TransportConnection;
+import io.sluicemq.base.LogEvent;
+import io.sluicemq.base.Loop;
+import io.sluicemq.base.LoopOwned;
+import io.sluicemq.transport.ProtocolFilter;
+import java.util.Objects;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
 import static java.nio.charset.StandardCharsets.ISO_8859_1;
 
 import io.netty.buffer.ByteBuf;
@@ -240,6 +254,9 @@ final class WebSocketEngine implements ProtocolEngine {
         for (Protocol protocol : options.protocols()) {
             Protocol.Match match = protocol.match(first);
             if (match == Protocol.Match.YES) {
+                if (!ProtocolFilter.admits(socket, protocol, options.refusalLog())) {
+                    return fail(WebSocketConnection.UNSUPPORTED_DATA);
+                }
                 timeout.cancel();
                 connection.setTextFrames(protocol.hasTextFrames());
                 inner = protocol.open(unframed ? socket : connection);

@@ -17,7 +17,7 @@ import java.util.concurrent.TimeUnit;
  * @param protocols the protocols that a WebSocket may carry
  * @param allowedOrigins the origins that are accepted in addition to loopback ones; {@code *} stands for all
  * @param detectionTimeout the time in which a client must upgrade and send its protocol header
- * @param refusalLog limits the log lines about refused origins
+ * @param refusalLog limits the log lines about refused origins and protocols
  */
 public record WebSocketProtocol(
         List<Protocol> protocols, List<String> allowedOrigins, Duration detectionTimeout, LogRateLimiter refusalLog)

@@ -1,6 +1,7 @@
 package io.sluicemq.metadata.config;
 
 import io.sluicemq.api.admin.PolicyDefinition;
+import io.sluicemq.api.auth.ListenerProtocol;
 import io.sluicemq.api.users.AdminRole;
 import io.sluicemq.api.users.UserLimits;
 import io.sluicemq.base.ImmutableCopy;
@@ -204,6 +205,11 @@ public record ServerConfig(
             HostPort address = new HostPort(section.get(ListenerConfigKeys.LISTENER_HOST), port);
             TlsConfig tls = secure ? tls(name, section.section(ListenerConfigKeys.LISTENER_TLS), problems) : null;
             listeners.add(ListenerConfig.of(name, address, tls, section));
+            if (section.get(ListenerConfigKeys.PROTOCOLS).stream().allMatch(ListenerProtocol.WEBSOCKET::equals)) {
+                problems.add(ConfigProblem.of(section.location(ListenerConfigKeys.PROTOCOLS),
+                        ListenerConfigKeys.LISTENERS.key() + "." + name,
+                        "listener " + name + " serves no clients: expected a protocol other than websocket"));
+            }
             if (section.get(ListenerConfigKeys.IGNORE_CREDENTIALS) && (!section.has(ListenerConfigKeys.ANONYMOUS_USER)
                     || !section.get(ListenerConfigKeys.SASL_MECHANISMS).isEmpty())) {
                 problems.add(ConfigProblem.of(section.location(ListenerConfigKeys.IGNORE_CREDENTIALS),

@@ -392,7 +392,7 @@ class ServerConfigTest {
                 wrong("{password:SECRET}", "1:2: unknown key 'password:***': expected a space after the colon"),
                 wrong(
                         "listeners: {amqp: {password=SECRET}}",
-                        "1:20: unknown key 'password=***' in listeners.amqp: expected one of host, port, tls,"
+                        "1:20: unknown key 'password=***' in listeners.amqp: expected one of host, port, protocols, tls,"
                                 + " anonymous-user, anonymous-password, ignore-credentials, sasl-mechanisms,"
                                 + " trusted-proxies"),
                 wrong("Data: x", "1:1: unknown key 'Data': did you mean 'data'?"),
@@ -407,7 +407,7 @@ class ServerConfigTest {
                                 + " subscribers, diverts, virtual-topics, virtual-host-limits, bridges, federations, cluster, shards, standby"),
                 wrong(
                         "listeners: {amqp: {ssl: true}}",
-                        "1:20: unknown key 'ssl' in listeners.amqp: expected one of host, port, tls,"
+                        "1:20: unknown key 'ssl' in listeners.amqp: expected one of host, port, protocols, tls,"
                                 + " anonymous-user, anonymous-password, ignore-credentials, sasl-mechanisms,"
                                 + " trusted-proxies"),
                 // TLS
@@ -417,6 +417,9 @@ class ServerConfigTest {
                 wrong(
                         "listeners:\n  a:\n    tls: {key: k}",
                         "3:5: listeners.a.tls has no 'certificate': expected a path"),
+                wrong(
+                        "listeners: {a: {protocols: [websocket]}}",
+                        "1:28: listener a serves no clients: expected a protocol other than websocket"),
                 wrong(
                         "listeners: {a: {trusted-proxies: [proxy]}}",
                         "1:35: listeners.a.trusted-proxies is 'proxy': expected an IP address or a network such as"

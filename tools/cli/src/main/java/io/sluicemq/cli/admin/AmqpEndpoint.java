@@ -6,6 +6,7 @@ import com.rabbitmq.client.MalformedFrameException;
 import com.rabbitmq.client.PossibleAuthenticationFailureException;
 import com.rabbitmq.client.ShutdownSignalException;
 import io.sluicemq.adminapi.administration.OverviewInfo;
+import io.sluicemq.api.auth.ListenerProtocol;
 import io.sluicemq.base.option.HostPort;
 import io.sluicemq.base.option.InvalidOptionValueException;
 import io.sluicemq.cli.http.BrokerUnreachableException;
@@ -67,11 +68,11 @@ record AmqpEndpoint(String host, int port, boolean tls) {
         boolean secure = "https".equals(api.config().url().getScheme());
         Comparator<OverviewInfo.ListenerInfo> byName = Comparator.comparing(OverviewInfo.ListenerInfo::protocol);
         List<OverviewInfo.ListenerInfo> all = api.get(HttpApiClient.path("overview"), OverviewInfo.class).listeners()
-                .stream().filter(each -> each.protocol().startsWith("amqp"))
+                .stream().filter(each -> each.protocols().contains(ListenerProtocol.AMQP_0_9_1.label()))
                 .sorted(secure ? byName.reversed() : byName)
                 .toList();
         if (all.isEmpty()) {
-            throw new RequestFailedException(404, "the broker has no AMQP listener");
+            throw new RequestFailedException(404, "the broker has no listener with amqp-0-9-1 in its protocols");
         }
         String host = all.getFirst().ipAddress();
         String url = api.config().url().getHost();

@@ -161,16 +161,17 @@ class StandInProgramsIT {
 
     @Test
     void shouldCreateTheDefaultUserOnlyInANewVolume() throws Exception {
+        write("enabled_plugins", "[rabbitmq_stomp].");
         variables.putAll(
                 Map.of("RABBITMQ_DEFAULT_USER", "ann", "RABBITMQ_DEFAULT_PASS", "a", "RABBITMQ_DEFAULT_VHOST", "shop"));
         restart();
         assertThat(broker.users().list()).extracting(UserView::name).containsExactly("ann");
         assertThat(broker.users().find("ann").orElseThrow().role()).contains(AdminRole.ADMINISTRATOR);
-        assertThat(login("tcp-default", "")).isEqualTo("ERROR");
+        assertThat(login("stomp-tcp-default", "")).isEqualTo("ERROR");
 
         variables.put("RABBITMQ_DEFAULT_PASS", "b");
         restart();
-        assertThat(login("tcp-default", "host:shop\nlogin:ann\npasscode:a\n")).isEqualTo("CONNECTED");
+        assertThat(login("stomp-tcp-default", "host:shop\nlogin:ann\npasscode:a\n")).isEqualTo("CONNECTED");
         assertThat(log).contains("do not apply");
 
         run("rabbitmqctl delete_user ann");
@@ -220,7 +221,11 @@ class StandInProgramsIT {
         run(69, "rabbitmq-plugins is_enabled rabbitmq_stomp");
         write("conf.d/20.conf", "");
 
+        run(69, "rabbitmqctl check_protocol_listener stomp");
         assertThat(run("rabbitmq-plugins -q enable rabbitmq_stomp")).isEmpty();
+        run("rabbitmqctl check_protocol_listener stomp");
+        run(69, "rabbitmqctl check_protocol_listener web-stomp");
+        assertThat(login("tcp-default", "")).startsWith("AMQP");
         assertThat(login("stomp-tcp-default", "")).isEqualTo("CONNECTED");
         run("rabbitmqctl change_password guest");
         assertThat(login("stomp-tcp-default", "")).isEqualTo("ERROR");

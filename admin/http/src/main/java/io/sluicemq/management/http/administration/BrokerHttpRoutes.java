@@ -19,6 +19,7 @@ import io.sluicemq.api.admin.ServerAdmin;
 import io.sluicemq.api.admin.StandbyView;
 import io.sluicemq.api.admin.VirtualHostMetadata;
 import io.sluicemq.api.admin.VirtualHostView;
+import io.sluicemq.api.auth.ListenerProtocol;
 import io.sluicemq.api.link.LinkState;
 import io.sluicemq.api.shard.Placement;
 import io.sluicemq.api.topology.TopologyOperations.ExchangeSpec;
@@ -123,7 +124,7 @@ public record BrokerHttpRoutes(BrokerAdmin broker, BrokerSnapshotCache snapshots
                         .toList(),
                 server.listeners().stream()
                         .map(each -> new OverviewInfo.ListenerInfo(node, each.name(), each.protocol(), each.host(),
-                                each.port()))
+                                each.port(), ListenerProtocol.labels(each.protocols())))
                         .toList(),
                 ExchangeSpec.TYPES.stream().map(type -> new OverviewInfo.ExchangeTypeInfo(type, true)).toList(), null);
     }

@@ -1,5 +1,6 @@
 package io.sluicemq.metadata.config.listener;
 
+import io.sluicemq.api.auth.ListenerProtocol;
 import io.sluicemq.base.option.ConfigSection;
 import io.sluicemq.base.option.ConfigSectionMap;
 import io.sluicemq.base.option.NameOptionType;
@@ -27,6 +28,13 @@ public final class ListenerConfigKeys {
             .between(0, 65535)
             .defaultsTo(() -> 5672, "5672; 5671 with `tls`")
             .example("5672");
+
+    public static final Option<List<ListenerProtocol>> PROTOCOLS = Option.of(
+            "protocols",
+            OptionType.listOf(OptionType.oneOf(ListenerProtocol.class)),
+            "The [protocols](security.md#protocols-of-a-listener) that the port serves. `websocket` carries only the"
+                    + " others in the list.")
+            .defaultsTo(List.of(ListenerProtocol.values()));
 
     /** The default of {@link #LISTENER_PORT} for TLS listeners. */
     public static final int TLS_PORT = 5671;
@@ -138,7 +146,7 @@ public final class ListenerConfigKeys {
             "listeners",
             "Listeners for client connections, by a name that appears in logs. Defaults to one listener, `amqp`.",
             NameOptionType.NAME,
-            new ConfigSection("NAME", "One listener.", LISTENER_HOST, LISTENER_PORT, LISTENER_TLS,
+            new ConfigSection("NAME", "One listener.", LISTENER_HOST, LISTENER_PORT, PROTOCOLS, LISTENER_TLS,
                     ANONYMOUS_USER, ANONYMOUS_PASSWORD, IGNORE_CREDENTIALS, SASL_MECHANISMS, TRUSTED_PROXIES));
 
     private ListenerConfigKeys() {}
