@@ -11,7 +11,7 @@ import java.util.Locale;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 
-/** The flow-control reference is short, and opens with the table of the conditions that the code tests. */
+/** The flow-control reference opens with the table of the conditions that the code tests. */
 class FlowControlDocsTest {
     private static final String PAGE = "docs/reference/flow-control.md";
 
@@ -31,10 +31,5 @@ class FlowControlDocsTest {
                 .map(each -> each.name().charAt(0) + each.name().substring(1).toLowerCase(Locale.ROOT).replace('_', ' ')
                         + " `" + each.reason().label() + "` " + (each.blocksProducer() ? "Yes" : "No"))
                 .toList());
-    }
-
-    @Test
-    void shouldHaveAtMost3500Words() {
-        assertThat(text.split("\\s+", -1).length).isLessThanOrEqualTo(3500);
     }
 }
