@@ -327,9 +327,22 @@ public final class Authorizer {
                 : mayReadFrom(exchange, shortened ? null : key);
     }
 
-    /** Like {@link #mayReadPast}, but logs and returns the refusal; null if there is none. */
+    /** Returns why the user cannot copy the messages that a history has for a queue, or null. */
     public @Nullable BrokerError checkReadPast(String queue) {
-        return mayReadPast(queue) ? null : deny(Permission.READ, Kind.QUEUE, queue);
+        return mayReadPast(queue)
+                ? checkExclusive(host.table().queue(queue))
+                : deny(Permission.READ, Kind.QUEUE, queue);
+    }
+
+    /**
+     * Keeps an admin operation from the present and past messages of another connection's exclusive queue. A
+     * subscription is exempt, because it is exclusive only so that it ends with its connection.
+     */
+    @Nullable
+    BrokerError checkExclusive(@Nullable QueueProxy queue) {
+        return queue != null && queue.queue().isLockedFor(session) && !queue.ownership().is(Ownership.Kind.SUBSCRIPTION)
+                ? new BrokerError.Locked(queue.spec().name(), host.name())
+                : null;
     }
 
     /** A subscriber always needs the topic, and a permission for queues alone opens no user's subscription. */

@@ -10,7 +10,6 @@ import io.sluicemq.api.consumer.ConsumerSpec;
 import io.sluicemq.api.consumer.ConsumerTarget;
 import io.sluicemq.api.consumer.Delivery;
 import io.sluicemq.api.consumer.DeliveryConstraint;
-import io.sluicemq.api.topology.Ownership;
 import io.sluicemq.api.topology.QueueOperation;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.base.resource.Resource;
@@ -204,10 +203,11 @@ public final class SessionConsumers implements ConsumerOperations {
         if (rejectIf(authorizer.check(takes ? QueueOperation.REMOVE : QueueOperation.BROWSE, name), callback)) {
             return null;
         }
-        // A subscription is exclusive only so that it ends with its connection.
-        return host.table().queue(name) instanceof QueueProxy queue && queue.ownership().is(Ownership.Kind.SUBSCRIPTION)
-                ? queue
-                : session.topology().accessibleQueue(name, callback);
+        QueueProxy queue = host.table().queue(name);
+        if (queue == null) {
+            callback.onFailure(host.noQueue(name));
+        }
+        return rejectIf(authorizer.checkExclusive(queue), callback) ? null : queue;
     }
 
     /** Creates the consumer that owns the messages which an admin operation takes. It is never subscribed. */

@@ -1,5 +1,48 @@
 package io.sluicemq.broker.engine;
 
+import io.sluicemq.api.BrokerError;
+import io.sluicemq.api.admin.AdminCaller;
+import io.sluicemq.api.admin.BrokerAdmin;
+import io.sluicemq.api.admin.HistoryQuery;
+import io.sluicemq.api.admin.MessageAction;
+import io.sluicemq.api.admin.MessageAdmin;
+import io.sluicemq.api.admin.MessageOperationStatus;
+import io.sluicemq.api.admin.MessageOperationStatus.State;
+import io.sluicemq.api.admin.MessageSelection;
+import io.sluicemq.api.admin.MessageTrace;
+import io.sluicemq.api.admin.OperationRejectedException;
+import io.sluicemq.api.auth.Permission;
+import io.sluicemq.api.auth.UserAccess;
+import io.sluicemq.api.auth.UserPrincipal;
+import io.sluicemq.api.auth.VirtualHostPermissions;
+import io.sluicemq.api.consumer.Delivery;
+import io.sluicemq.api.consumer.Delivery.Outcome;
+import io.sluicemq.api.message.DeadLetterEvent;
+import io.sluicemq.api.message.DuplicateId;
+import io.sluicemq.api.message.Message;
+import io.sluicemq.api.message.MessageFilter;
+import io.sluicemq.api.message.MessageFormat;
+import io.sluicemq.api.session.BrokerSession;
+import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
+import io.sluicemq.api.topology.TopologyOperations.QueueStatus;
+import io.sluicemq.broker.engine.JournaledTestBroker.Setup;
+import io.sluicemq.broker.engine.TestBroker.TestClient;
+import io.sluicemq.broker.engine.TestBroker.TestConsumer;
+import io.sluicemq.broker.settings.AddressFullPolicy;
+import io.sluicemq.broker.settings.AddressRule;
+import io.sluicemq.broker.settings.AddressSettings;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.concurrent.CompletableFuture;
+import java.util.stream.IntStream;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
+
 import static io.sluicemq.broker.settings.AddressConfigKeys.ADDRESS_FULL_POLICY;
 import static io.sluicemq.broker.settings.AddressConfigKeys.HISTORY_MAX_AGE;
 import static io.sluicemq.broker.settings.AddressConfigKeys.HISTORY_MAX_SIZE;
@@ -403,5 +446,20 @@ class MessageHistoryTest {
         assertThat(steps(trace("second"))).containsExactly("sent", "discarded it is a duplicate");
         assertThat(steps(trace("blocked")))
                 .containsExactly("sent", "discarded connection closed while the publish was blocked");
+    }
+
+    @Test
+    void shouldRefuseAReplayFromAnExclusiveQueueLikeABrowse() {
+        start(HISTORY);
+        QueueSpec exclusive = new QueueSpec("private", false, true, false, Map.of());
+        client.<QueueStatus>asks(reply -> client.client.topology().declareQueue(exclusive, reply));
+        send("private", "a");
+
+        BrokerError refusal =
+                failureOf(admin.browse(ANN, "/", "private", new MessageAdmin.Browse(MessageSelection.ALL, 10)));
+
+        assertThat(refusal).isInstanceOf(BrokerError.Locked.class);
+        assertThat(failureOf(replay(ANN, "private", query("", ""), "to"))).isEqualTo(refusal);
+        assertThat(client.depth("to")).isZero();
     }
 }
