@@ -12,6 +12,8 @@ import java.util.concurrent.atomic.AtomicLongArray;
  * <li>After too many failures for a user name, its logins are delayed, which locks no one out.
  * <li>A pair that has logged in before is limited only by its own failures.
  * <li>A repeated wrong password is not a new guess. It counts only for its pair, and up to half of the allowance.
+ * <li>A SCRAM proof hides a repetition. Beyond half of the allowance, its refusal is delayed instead, which slows a
+ * retrying client to the rate at which failures expire. Proofs leave the last failure to the other mechanisms.
  * </ul>
  *
  * <p>Each limit is a leaky bucket in a fixed-size table. Slots are chosen by a hash with a per-process key, so a peer
@@ -20,11 +22,13 @@ import java.util.concurrent.atomic.AtomicLongArray;
 final class LoginThrottle {
 
     enum Decision {
-        ALLOW, DELAY, REJECT_REPETITION, REJECT_PAIR, REJECT_SOURCE
+        ALLOW, DELAY, REJECT_REPETITION, REJECT_PAIR, REJECT_PROOF, REJECT_SOURCE
     }
 
     private static final int SLOTS = 1 << 14;
     private static final long MINUTE = TimeUnit.MINUTES.toNanos(1);
+    /** Less than the default handshake timeout, so that the client still learns the reason. */
+    private static final long MAX_REFUSAL_DELAY = TimeUnit.SECONDS.toNanos(9);
     private static final int PAIRS_PER_SOURCE = 5;
     private static final int PAIRS_PER_NAME = 10;
 
@@ -62,6 +66,19 @@ final class LoginThrottle {
             return Decision.REJECT_SOURCE;
         }
         return names.isFull(LoginAttempt.hash(attempt.user()), nowNanos) ? Decision.DELAY : Decision.ALLOW;
+    }
+
+    /** Like {@link #decide}, for a SCRAM proof. */
+    Decision decideProof(LoginAttempt attempt, long nowNanos) {
+        Decision decision = decide(attempt, nowNanos);
+        return decision != Decision.REJECT_PAIR && pairs.isAlmostFull(pair(attempt), nowNanos)
+                ? Decision.REJECT_PROOF
+                : decision;
+    }
+
+    /** Returns how long to withhold the refusal of a SCRAM proof whose failure has been counted. */
+    long refusalDelayNanos(LoginAttempt attempt, long nowNanos) {
+        return Math.clamp(pairs.level(pair(attempt), nowNanos) - MINUTE / 2, 0, MAX_REFUSAL_DELAY);
     }
 
     void onFailure(LoginAttempt attempt, long nowNanos) {
@@ -122,6 +139,11 @@ final class LoginThrottle {
         /** Returns whether one more failure would overflow the bucket. */
         boolean isFull(long hash, long nowNanos) {
             return level(hash, nowNanos) > MINUTE - leakNanos;
+        }
+
+        /** Returns whether one more failure would fill a bucket that is more than half full. */
+        boolean isAlmostFull(long hash, long nowNanos) {
+            return level(hash, nowNanos) > Math.max(MINUTE / 2, MINUTE - 2 * leakNanos);
         }
 
         /** Returns whether one more failure would fill more than half of a bucket that is not empty. */

@@ -315,7 +315,7 @@ public final class SaslAuthenticator implements Authenticator, AutoCloseable {
             }
         }
 
-        /** Throttles failures like successes, so that timing does not reveal the outcome. */
+        /** Throttles failures like successes, so that timing reveals no outcome that has not been counted. */
         private void report(Decided result) {
             String user = switch (result) {
                 // Nobody may be able to cut the shards off from each other, so only a wrong secret is throttled.
@@ -363,7 +363,9 @@ public final class SaslAuthenticator implements Authenticator, AutoCloseable {
 
         /** Continues, delays or rejects a login. A wrong one counts first, so that a delay admits no extra guesses. */
         private void applyThrottle(LoginAttempt attempt, boolean wrong, Runnable proceed) {
-            LoginThrottle.Decision decision = throttle.decide(attempt, loop.nanoTime());
+            boolean proof = mechanism.startsWith("SCRAM-");
+            LoginThrottle.Decision decision =
+                    proof ? throttle.decideProof(attempt, loop.nanoTime()) : throttle.decide(attempt, loop.nanoTime());
             if (rejection(decision, attempt.user()) instanceof AuthenticationException rejection) {
                 done.accept(new Failed(rejection));
                 return;
@@ -371,8 +373,10 @@ public final class SaslAuthenticator implements Authenticator, AutoCloseable {
             if (wrong) {
                 throttle.onFailure(attempt, loop.nanoTime());
             }
-            if (decision == LoginThrottle.Decision.DELAY) {
-                loop.schedule(DELAY_NANOS, proceed);
+            long delayNanos = Math.max(decision == LoginThrottle.Decision.DELAY ? DELAY_NANOS : 0,
+                    wrong && proof ? throttle.refusalDelayNanos(attempt, loop.nanoTime()) : 0);
+            if (delayNanos > 0) {
+                loop.schedule(delayNanos, proceed);
             } else {
                 proceed.run();
             }
@@ -426,7 +430,7 @@ public final class SaslAuthenticator implements Authenticator, AutoCloseable {
             case REJECT_PAIR ->
                 AuthenticationException.notEvaluated(user,
                         "too many recent failed logins of this user from this address");
-            case REJECT_SOURCE -> AuthenticationException.throttledSource(user);
+            case REJECT_PROOF, REJECT_SOURCE -> AuthenticationException.throttledSource(user);
         };
     }
 

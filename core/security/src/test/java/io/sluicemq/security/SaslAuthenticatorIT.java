@@ -414,14 +414,21 @@ class SaslAuthenticatorIT {
         for (int i = 1; i <= 10; i++) {
             assertThat(scram(strict, "guest" + "\u00ad".repeat(i), "old").principal).isNull();
         }
-        assertRefused(scram(strict, "guest", "guest"), null);
+        assertThat(scram(strict, "guest", "guest").refusal).isInstanceOf(BrokerError.Unavailable.class);
         assertThat(scram(strict, "jürgen", "pässword").principal).isNotNull();
     }
 
     private LoginResult scram(SaslAuthenticator asked, String name, String password) {
         var client = new ScramClient("SHA-256", name, password, "nonce");
         SaslExchange exchange = asked.begin("SCRAM-SHA-256", LOCAL, loop);
-        return respond(exchange, client.last(respond(exchange, client.first()).challenge));
+        byte[] proof = client.last(respond(exchange, client.first()).challenge);
+        var result = new LoginResult();
+        loop.run(() -> exchange.respond(proof, result.steps()));
+        if (result.count == 0) {
+            loop.advance(Duration.ofSeconds(9).toNanos()); // a delayed refusal
+        }
+        assertThat(result.count).isOne();
+        return result;
     }
 
     @Test

@@ -316,7 +316,50 @@ class ScramIT {
         assertThat(users.get().find("user").scramKeys(ScramHash.SHA_256)).hasToString("keys");
     }
 
+    @ParameterizedTest
+    @ValueSource(ints = {1, 3})
+    void shouldAdmitAUserWhoseOtherClientsRetryAnOldPassword(int clients) {
+        try (var throttled = new SaslAuthenticator(users, false, 20)) {
+            LoginResult[] stale = new LoginResult[clients];
+            for (int second = 0; second < 90; second++) {
+                for (int i = 0; i < clients; i++) {
+                    if (stale[i] == null || stale[i].refusal instanceof BrokerError.LoginRefused) {
+                        stale[i] = prove(throttled, "old");
+                    }
+                }
+                assertThat(prove(throttled, "pencil").principal).as("second %d", second).isNotNull();
+                loop.advance(Duration.ofSeconds(1).toNanos());
+            }
+            loop.advance(Duration.ofSeconds(9).toNanos());
+            assertThat(stale).allMatch(each -> each.refusal instanceof BrokerError.LoginRefused);
+        }
+    }
+
+    @Test
+    void shouldGiveNoMoreGuessesToAClientThatDoesNotWaitForItsRefusals() {
+        try (var throttled = new SaslAuthenticator(users, false, 20)) {
+            for (int i = 0; i < 20; i++) {
+                prove(throttled, "guess " + i);
+            }
+
+            assertThat(prove(throttled, "pencil").refusal).isInstanceOf(BrokerError.Unavailable.class)
+                    .isEqualTo(prove(throttled, "guess").refusal);
+            assertThat(respond(throttled.begin("PLAIN", REMOTE, loop), "\0user\0pencil".getBytes(UTF_8)).principal)
+                    .isNotNull();
+        }
+    }
+
     // ------------------------------------------------------------------------------------ test support
+
+    /** The outcome may still be pending. */
+    private LoginResult prove(SaslAuthenticator asked, String password) {
+        var client = new ScramClient("SHA-256", "user", password, NONCE);
+        SaslExchange exchange = asked.begin("SCRAM-SHA-256", REMOTE, loop);
+        byte[] proof = client.last(respond(exchange, client.first()).challenge);
+        var result = new LoginResult();
+        loop.run(() -> exchange.respond(proof, result));
+        return result;
+    }
 
     private LoginResult login(String name, String password) {
         return login(new ScramClient("SHA-256", name, password, NONCE));
