@@ -265,7 +265,7 @@ class StandInProgramsIT {
                 wait /no/pid --timeout 60
                 -n rabbit@localhost -t 60 status --formatter json
                 check_local_alarms
-                check_protocol_listener mqtt
+                check_protocol_listener amqp
                 await_online_nodes 1
                 start_app
                 enable_feature_flag all
