@@ -216,15 +216,15 @@ public final class ResourceNamePattern {
         return regex == null ? matchesAllOf(key) : matches(key);
     }
 
-    /** Returns an equivalent regular expression, for the RabbitMQ-compatible HTTP API. */
+    /** Returns a regular expression that matches the same names, for the RabbitMQ-compatible HTTP API. */
     String regex() {
         if (regex != null) {
             return text;
         }
-        if (matchesAll) {
+        if (matchesAll && prefix.isEmpty()) { // with a prefix, a request for ".*" must count as a change
             return ".*";
         }
-        StringBuilder all = new StringBuilder("^");
+        StringBuilder all = new StringBuilder(exceptions.isEmpty() ? "^" : "^(?!amq\\.(topic|default)$)");
         exceptions.forEach(each -> all.append("(?!").append(each.regex()).append(')'));
         if (WildcardPattern.normalize(text).equals("#")) {
             return all.append(".*").toString();

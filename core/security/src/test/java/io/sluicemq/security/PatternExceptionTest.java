@@ -40,4 +40,16 @@ class PatternExceptionTest {
     void shouldRejectAnInvalidException(String pattern) {
         assertThatThrownBy(() -> ResourceNamePattern.of(pattern)).isInstanceOf(IllegalArgumentException.class);
     }
+
+    @Test
+    void shouldNotReachAnExceptionThroughTheExportedExpression() {
+        for (String prefix : List.of("regex:", "rabbitmq-regex:")) {
+            List<String> exported = List.of(prefix + ResourceNamePattern.regexOf(PATTERNS));
+            PermissionGrant copy = PermissionGrant.of(exported, exported, exported);
+
+            assertThat(copy.allows(Permission.READ, "orders")).isTrue();
+            assertThat(copy.allowsKey(Permission.READ, "amq.topic", "payroll.eu")).isFalse();
+            assertThat(copy.allowsSendingTo("payroll.eu")).isFalse();
+        }
+    }
 }

@@ -32,6 +32,7 @@ public record PermissionPatterns(
     public static final String EXCEPT = " except ";
 
     public static final PermissionPatterns ALL = new PermissionPatterns(List.of("#"), List.of("#"), List.of("#"));
+    public static final PermissionPatterns NONE = new PermissionPatterns(List.of(), List.of(), List.of());
 
     public PermissionPatterns {
         configure = List.copyOf(configure);
@@ -42,14 +43,5 @@ public record PermissionPatterns(
 
     public PermissionPatterns(List<String> configure, List<String> write, List<String> read) {
         this(configure, write, read, Map.of());
-    }
-
-    /** Returns a copy whose regular expressions grant exactly what they grant in RabbitMQ. */
-    public PermissionPatterns asInRabbitMq() {
-        return new PermissionPatterns(asInRabbitMq(configure), asInRabbitMq(write), asInRabbitMq(read), topics);
-    }
-
-    private static List<String> asInRabbitMq(List<String> patterns) {
-        return patterns.stream().map(each -> each.replaceFirst("^" + REGEX, RABBITMQ)).toList();
     }
 }

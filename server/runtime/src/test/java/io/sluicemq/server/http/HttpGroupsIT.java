@@ -1,5 +1,26 @@
 package io.sluicemq.server.http;
 
+import com.rabbitmq.client.Channel;
+import com.rabbitmq.client.Connection;
+import com.rabbitmq.client.ConnectionFactory;
+import com.rabbitmq.client.ShutdownSignalException;
+import io.sluicemq.security.HashedPassword;
+import io.sluicemq.server.InternalBroker;
+import io.sluicemq.testkit.TestDeadline;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.TimeUnit;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+import tools.jackson.databind.JsonNode;
+import tools.jackson.databind.node.ObjectNode;
+
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
@@ -118,5 +139,41 @@ class HttpGroupsIT {
         publish(connection, "d.ann", 1);
         assertThatThrownBy(() -> publish(connection, "bob-1", 1)).hasStackTraceContaining("ACCESS_REFUSED");
         connection.abort();
+    }
+
+    /** A tool for RabbitMQ knows only the expressions, and drops the patterns beside them. */
+    @Test
+    void shouldKeepEveryFormOfPatternWhoseExpressionIsWrittenBack() {
+        for (String list : List.of("permissions", "topic-permissions", "group-permissions",
+                "group-topic-permissions")) {
+            String path = list + "/%2F/" + (list.startsWith("group") ? "devices" : "ann");
+            for (String patterns : List.of("'# except payroll.#'", "'queues:#'", "'topics:a.*', 'b'",
+                    "'d.{client-id}.#'",
+                    "'regex:^a'", "'rabbitmq-regex:^a'", "'#'", "")) {
+                String first = list.contains("topic") ? "'exchange': 'amq.topic'" : "'configure_patterns': [%1$s]";
+                put(path, ("{" + first + ", 'write_patterns': [%1$s], 'read_patterns': [%1$s]}").formatted(patterns));
+                JsonNode before = admin.get("/api/" + path).json();
+                ObjectNode expressions = (before.isArray() ? before.get(0) : before).deepCopy().asObject()
+                        .remove(List.of("configure_patterns", "write_patterns", "read_patterns"));
+
+                put(path, expressions.deepCopy().without("group").toString());
+                assertThat(admin.get("/api/" + path).json()).isEqualTo(before);
+
+                String definitions = "{\"" + list.replace('-', '_') + "\": [" + expressions + "]}";
+                assertThat(admin.post("/api/definitions", definitions).status()).isEqualTo(204);
+                assertThat(admin.get("/api/" + path).json()).isEqualTo(before);
+            }
+        }
+    }
+
+    @Test
+    void shouldReplaceOnlyThePatternsOfAnEditedExpression() {
+        put("permissions/%2F/ann", "{'configure': '', 'write_patterns': ['queues:#'], 'read_patterns': ['queues:#']}");
+
+        put("permissions/%2F/ann", "{'configure': '', 'write': '.*', 'read': '^.*'}");
+
+        JsonNode after = admin.get("/api/permissions/%2F/ann").json();
+        assertThat(after.has("write_patterns")).isFalse();
+        assertThat(after.at("/read_patterns/0").asString()).isEqualTo("queues:#");
     }
 }

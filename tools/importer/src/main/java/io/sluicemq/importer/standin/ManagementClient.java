@@ -115,10 +115,15 @@ record ManagementClient(StartupHook.Api api) {
         }
     }
 
-    /** Sets the {@link #PERMISSIONS} with the meaning that the expressions have in RabbitMQ. */
+    /** Sets the {@link #PERMISSIONS} with the meaning that the expressions have in RabbitMQ, except unchanged ones. */
     void setPermissions(String virtualHost, String user, List<String> expressions) {
+        JsonNode current = exists("permissions", virtualHost, user) ? get("permissions", virtualHost, user) : object();
         ObjectNode body = object();
         for (int i = 0; i < PERMISSIONS.size(); i++) {
+            if (current.path(PERMISSIONS.get(i)).asString("").equals(expressions.get(i))) {
+                body.put(PERMISSIONS.get(i), expressions.get(i));
+                continue;
+            }
             ArrayNode patterns = body.putArray(PERMISSIONS.get(i) + "_patterns");
             RabbitMqImageTranslator.patternsOf(expressions.get(i)).forEach(patterns::add);
         }

@@ -445,10 +445,10 @@ final class DefinitionsImport {
         String name = required(kind.label(), kind == AccountKind.USER ? item.user() : item.group());
         if (!isConfigured(kind, name)) {
             PermissionPatterns old = permissionsOf(kind, name).computeIfAbsent(host(item.vhost()),
-                    host -> directory(kind).find(name).flatMap(UserView::permissions).map(all -> all.get(host))
-                            .orElse(new PermissionPatterns(List.of(), List.of(), List.of())));
+                    host -> routes(kind).currentPermissions(name, host));
             Map<String, PermissionPatterns> topics = new HashMap<>(old.topics());
-            topics.put(required("exchange", item.exchange()), userRoutes.readTopics(request(item)));
+            String exchange = required("exchange", item.exchange());
+            topics.put(exchange, routes(kind).readTopics(name, host(item.vhost()), exchange, request(item)));
             permissionsOf(kind, name)
                     .put(host(item.vhost()), new PermissionPatterns(old.configure(), old.write(), old.read(), topics));
         }
@@ -457,9 +457,14 @@ final class DefinitionsImport {
     private void permission(AccountKind kind, PermissionInfo item) {
         String name = required(kind.label(), kind == AccountKind.USER ? item.user() : item.group());
         if (!isConfigured(kind, name)) {
-            PermissionPatterns patterns = userRoutes.readPermissions(request(item));
-            permissionsOf(kind, name).put(host(item.vhost()), ownExport ? patterns : patterns.asInRabbitMq());
+            PermissionPatterns patterns = routes(kind).readPermissions(name, host(item.vhost()), request(item),
+                    ownExport ? PermissionPatterns.REGEX : PermissionPatterns.RABBITMQ);
+            permissionsOf(kind, name).put(host(item.vhost()), patterns);
         }
+    }
+
+    private UserHttpRoutes routes(AccountKind kind) {
+        return kind == AccountKind.USER ? userRoutes : userRoutes.ofGroups();
     }
 
     private static PermissionRequest request(PermissionInfo item) {

@@ -231,11 +231,15 @@ public record UserHttpRoutes(Supplier<List<String>> virtualHosts, UserDirectory 
 
     /** RabbitMQ's expression cannot cover a binding key or confine a variable to one word, so patterns accompany it. */
     private @Nullable List<String> unlessImplied(List<String> patterns) {
-        return patterns(regex(patterns)).equals(patterns) ? null : patterns;
+        return patterns(regex(patterns), PermissionPatterns.REGEX).equals(patterns) ? null : patterns;
     }
 
-    /** If a client has edited the expression and left the patterns, the expression takes precedence. */
-    private List<String> readPatterns(String field, @Nullable String regex, @Nullable List<String> patterns) {
+    /**
+     * If a client has edited the expression and left the patterns, the expression takes precedence. An expression only
+     * approximates its patterns, so one that is written back unchanged keeps the {@code current} ones.
+     */
+    private List<String> readPatterns(String field, @Nullable String regex, @Nullable List<String> patterns,
+            List<String> current, String prefix) {
         try {
             if (patterns != null && (regex == null || regex(patterns).equals(regex))) {
                 return patterns;
@@ -246,7 +250,7 @@ public record UserHttpRoutes(Supplier<List<String>> virtualHosts, UserDirectory 
         if (regex == null) {
             throw ApiException.badRequest(field + " is missing from the request body");
         }
-        return patterns(regex);
+        return regex(current).equals(regex) ? current : patterns(regex, prefix);
     }
 
     private String regex(List<String> patterns) {
@@ -294,7 +298,7 @@ public record UserHttpRoutes(Supplier<List<String>> virtualHosts, UserDirectory 
         String host = call.existingVirtualHost();
         UserView user = find(call, accounts);
         TopicPermissionRequest request = call.body(TopicPermissionRequest.class);
-        PermissionPatterns keys = readTopics(
+        PermissionPatterns keys = readTopics(user.name(), host, request.exchange(),
                 new PermissionRequest(null, null, request.write(), request.writePatterns(), request.read(),
                         request.readPatterns()));
         boolean first = inVirtualHost(call, topicsOf(user)).isEmpty();
@@ -312,32 +316,44 @@ public record UserHttpRoutes(Supplier<List<String>> virtualHosts, UserDirectory 
                         call.actor().toString())));
     }
 
-    PermissionPatterns readTopics(PermissionRequest request) {
-        return new PermissionPatterns(List.of(), readPatterns("write", request.write(), request.writePatterns()),
-                readPatterns("read", request.read(), request.readPatterns()));
+    PermissionPatterns currentPermissions(String name, String host) {
+        return accounts.find(name).flatMap(UserView::permissions).map(all -> all.get(host))
+                .orElse(PermissionPatterns.NONE);
+    }
+
+    PermissionPatterns readTopics(String name, String host, String exchange, PermissionRequest request) {
+        PermissionPatterns old =
+                currentPermissions(name, host).topics().getOrDefault(exchange, PermissionPatterns.NONE);
+        return new PermissionPatterns(List.of(),
+                readPatterns("write", request.write(), request.writePatterns(), old.write(), PermissionPatterns.REGEX),
+                readPatterns("read", request.read(), request.readPatterns(), old.read(), PermissionPatterns.REGEX));
     }
 
     private boolean grant(ApiRequest call) {
         String host = call.existingVirtualHost();
         UserView user = find(call, accounts);
         boolean exists = user.permissions().map(Map::keySet).map(hosts -> hosts.contains(host)).orElse(true);
-        PermissionPatterns patterns = readPermissions(call.body(PermissionRequest.class));
+        PermissionPatterns patterns =
+                readPermissions(user.name(), host, call.body(PermissionRequest.class), PermissionPatterns.REGEX);
         apply(() -> accounts.grant(user.name(), host, patterns, call.actor().toString()));
         return !exists;
     }
 
-    PermissionPatterns readPermissions(PermissionRequest request) {
-        return new PermissionPatterns(readPatterns("configure", request.configure(), request.configurePatterns()),
-                readPatterns("write", request.write(), request.writePatterns()),
-                readPatterns("read", request.read(), request.readPatterns()));
+    /** @param prefix the prefix of the pattern that a new expression becomes */
+    PermissionPatterns readPermissions(String name, String host, PermissionRequest request, String prefix) {
+        PermissionPatterns old = currentPermissions(name, host);
+        return new PermissionPatterns(
+                readPatterns("configure", request.configure(), request.configurePatterns(), old.configure(), prefix),
+                readPatterns("write", request.write(), request.writePatterns(), old.write(), prefix),
+                readPatterns("read", request.read(), request.readPatterns(), old.read(), prefix));
     }
 
     /** Converts a RabbitMQ permission expression to patterns; an empty list matches nothing. */
-    private static List<String> patterns(String regex) {
+    private static List<String> patterns(String regex, String prefix) {
         return switch (regex) {
             case "" -> List.of();
             case ".*" -> List.of("#");
-            default -> List.of(PermissionPatterns.REGEX + regex);
+            default -> List.of(prefix + regex);
         };
     }
 
