@@ -20,15 +20,9 @@ public interface Cluster extends ClusterAdmin, AutoCloseable {
     /**
      * Passes a message to another node's {@link ClusterListener#onNotification}, possibly twice.
      *
-     * @throws IOException if the node is unreachable or runs an older release
+     * @throws IOException if the node is unreachable
      */
     void sendNotification(String node, byte[] message) throws IOException;
-
-    /**
-     * Returns whether every member is known to recover the transient messages that a handover saves. An older release
-     * would lose track of those that compaction moves.
-     */
-    boolean canSaveTransientMessages();
 
     /** Ends the current epoch and hands leadership to another member, if there is one. */
     void stepDown(String reason);

@@ -100,11 +100,7 @@ final class HealthMonitor {
                 responded != respondedNanos,
                 listener.pollForwardPort());
         respondedNanos = responded;
-        if (report.state() == NodeState.LEADER && report.predatesMemberTable()) {
-            follower.observeWithoutTable(contact, report.appliedIndex(), raft.replica().applied().index(), now);
-        } else {
-            follower.observe(contact, report.table(), now);
-        }
+        follower.observe(contact, report.table(), now);
         return report.table();
     }
 
@@ -126,7 +122,7 @@ final class HealthMonitor {
         MemberTable table = tracker.observe(new MemberTracker.Observation(
                 lastIndex, raft.commitIndex(), members, listener.isServing(), listener.isForwardPortSaturated()), now);
         if (raft.isReadyLeader() && !leadership.isTransferring() && tracker.takeProbe(wantedIndex.get())) {
-            // Ratis may hold its lock during a sync. Every release applies an empty entry as a no-op.
+            // Ratis may hold its lock during a sync. A replica applies an empty entry as a no-op.
             Thread.ofPlatform().daemon().name("cluster-probe").start(
                     () -> raft.propose(new byte[0], failure -> LOG.debug("A probe was not committed", failure)));
         }

@@ -55,20 +55,18 @@ record MajorityCheck(String self, LocalMember local, NodeNetwork network, NodeMo
                         + without + " only " + remaining + " would be available" + problems);
     }
 
-    /** Returns the problems of the members that fail, by node name. A node of an older release cannot be asked. */
+    /** Returns the problems of the members that fail, by node name. */
     private Map<String, String> verify(List<String> working, String without) throws IOException {
         String leader = ClusterStatusView.leader(local, monitor)
                 .orElseThrow(() -> new IOException("this node reaches no leader"));
         Map<String, String> problems = new HashMap<>();
-        if (!monitor.latest(leader).predatesMemberTable()) {
-            for (String id : call(leader, NodeRequest.PROBE, working)) {
-                String node = MemberIdentity.nodeOf(id);
-                if (node.equals(leader)) {
-                    throw new IOException("the leader's disk has not synced a new entry in time");
-                }
-                problems.put(node, node + " has not synced a new entry in time: its disk is slow or hangs, or the"
-                        + " leader cannot reach it");
+        for (String id : call(leader, NodeRequest.PROBE, working)) {
+            String node = MemberIdentity.nodeOf(id);
+            if (node.equals(leader)) {
+                throw new IOException("the leader's disk has not synced a new entry in time");
             }
+            problems.put(node, node + " has not synced a new entry in time: its disk is slow or hangs, or the"
+                    + " leader cannot reach it");
         }
         if (leader.equals(without)) {
             List<String> nodes = nodesOf(working);
@@ -80,8 +78,7 @@ record MajorityCheck(String self, LocalMember local, NodeNetwork network, NodeMo
 
     private Optional<String> missingContact(String node, List<String> peers) {
         try {
-            List<String> missing =
-                    monitor.latest(node).predatesMemberTable() ? List.of() : call(node, NodeRequest.REACH, peers);
+            List<String> missing = call(node, NodeRequest.REACH, peers);
             return missing.stream().findFirst().map(_ -> node + " cannot reach " + String.join(", ", missing));
         } catch (IOException e) {
             return Optional.of(node + " is unreachable (" + NodePayload.describe(e) + ")");

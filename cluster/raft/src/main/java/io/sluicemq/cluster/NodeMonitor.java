@@ -66,11 +66,6 @@ final class NodeMonitor implements AutoCloseable {
         return probe != null ? probe.report : node.equals(self) ? local.get() : UNCONFIGURED;
     }
 
-    /** Returns {@link NodeReport#readsSavedMessages} of the node's last response, or false if there was none. */
-    boolean readsSavedMessages(String node) {
-        return node.equals(self) || (probes.get(node) instanceof Probe probe && probe.readsSavedMessages);
-    }
-
     /** Returns a time that changes whenever the node responds. */
     long respondedNanos(String node) {
         return probes.get(node) instanceof Probe probe ? probe.respondedNanos : 0;
@@ -114,7 +109,6 @@ final class NodeMonitor implements AutoCloseable {
         private final Thread thread;
         private volatile NodeReport report = UNKNOWN;
         private volatile long respondedNanos = System.nanoTime();
-        private volatile boolean readsSavedMessages;
         private long requestedNanos = System.nanoTime();
 
         Probe(String node) {
@@ -157,7 +151,6 @@ final class NodeMonitor implements AutoCloseable {
             boolean wasReachable = report.state() != NodeState.UNREACHABLE;
             if (result.state() != NodeState.UNREACHABLE) {
                 respondedNanos = System.nanoTime();
-                readsSavedMessages = result.readsSavedMessages();
                 if (!wasReachable) {
                     LogEvent.CLUSTER_PEER_REACHABLE.log(LOG, "Node {} is reachable", node);
                 }

@@ -20,8 +20,8 @@ import java.util.Optional;
  * @param generations the members' generations as far as the node knows them
  * @param maxRecordVersion the highest record version that the node reads
  * @param clientUri see {@link ClusterListener#clientUri}
- * @param uptimeMillis the time since the node started; the maximum for a release that does not report it
- * @param incarnation identifies the run of the node's Ratis server; 0 without one, and in an older release
+ * @param uptimeMillis the time since the node started
+ * @param incarnation identifies the run of the node's Ratis server; 0 without one
  * @param table empty unless the node leads
  */
 record NodeReport(
@@ -47,7 +47,7 @@ record NodeReport(
     static NodeReport unreachable(String problem, long applied) {
         return new NodeReport(
                 NodeState.UNREACHABLE, problem, "", "", false, false, applied, -1, List.of(), -1, "",
-                MemberGenerations.NONE, -1, "", Long.MAX_VALUE, 0, MemberTable.EMPTY);
+                MemberGenerations.NONE, -1, "", -1, 0, MemberTable.EMPTY);
     }
 
     /** Returns whether the node is the given member and can vote. */
@@ -55,16 +55,6 @@ record NodeReport(
         return memberId.equals(member)
                 && problem.isEmpty()
                 && (state == NodeState.LEADER || state == NodeState.FOLLOWER || state == NodeState.NO_QUORUM);
-    }
-
-    /** Returns whether a working member runs a release that has no {@link MemberTable}. */
-    boolean predatesMemberTable() {
-        return incarnation == 0;
-    }
-
-    /** Returns whether the node recovers the transient messages that a handover has saved. Both came in one release. */
-    boolean readsSavedMessages() {
-        return uptimeMillis != Long.MAX_VALUE;
     }
 
     /** Returns whether the node runs on a data directory without a journal or a membership. */
@@ -80,17 +70,9 @@ record NodeReport(
         return memberIds.stream().filter(id -> MemberIdentity.nodeOf(id).equals(node)).findFirst();
     }
 
-    private NodeReport asIsolated() {
-        return new NodeReport(
-                NodeState.ISOLATED, problem, clusterId, memberId, joinable, needsRebuild, appliedIndex, membershipIndex,
-                memberIds, usableBytes, version, generations, maxRecordVersion, clientUri, uptimeMillis, incarnation,
-                table);
-    }
-
     byte[] encode() throws IOException {
         return NodePayload.encode(out -> {
-            // An older release does not know the state ISOLATED.
-            out.writeUTF((state == NodeState.ISOLATED ? NodeState.CATCHING_UP : state).name());
+            out.writeUTF(state.name());
             out.writeUTF(problem);
             out.writeUTF(clusterId);
             out.writeUTF(memberId);
@@ -109,15 +91,13 @@ record NodeReport(
             out.writeLong(uptimeMillis);
             out.writeLong(incarnation);
             table.write(out);
-            out.writeBoolean(state == NodeState.ISOLATED);
         });
     }
 
-    /** Ignores trailing bytes, so that a later version can add fields. */
     static NodeReport decode(byte[] payload) throws IOException {
         DataInputStream in = NodePayload.decode(payload);
         try {
-            var report = new NodeReport(
+            return new NodeReport(
                     NodeState.valueOf(in.readUTF()),
                     in.readUTF(),
                     in.readUTF(),
@@ -132,10 +112,9 @@ record NodeReport(
                     MemberGenerations.decode(in.readNBytes(in.readInt())),
                     in.readInt(),
                     in.readUTF(),
-                    in.available() > 0 ? in.readLong() : Long.MAX_VALUE,
-                    in.available() > 0 ? in.readLong() : 0,
-                    in.available() > 0 ? MemberTable.read(in) : MemberTable.EMPTY);
-            return in.available() > 0 && in.readBoolean() ? report.asIsolated() : report;
+                    in.readLong(),
+                    in.readLong(),
+                    MemberTable.read(in));
         } catch (IllegalArgumentException e) {
             throw new IOException("unknown node state", e);
         }

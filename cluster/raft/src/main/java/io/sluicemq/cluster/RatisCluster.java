@@ -14,7 +14,6 @@ import io.sluicemq.cluster.net.NodeNetwork;
 import io.sluicemq.cluster.net.NodePayload;
 import io.sluicemq.cluster.net.NodeRequest;
 import io.sluicemq.cluster.raft.RaftMember;
-import io.sluicemq.cluster.storage.MemberIdentity;
 import io.sluicemq.store.replica.Epoch;
 import io.sluicemq.store.replica.Replica;
 import java.io.IOException;
@@ -268,11 +267,6 @@ public final class RatisCluster implements Cluster {
     @Override
     public Optional<String> stopObjection(String node) {
         return operations.stopObjection(node);
-    }
-
-    @Override
-    public boolean canSaveTransientMessages() {
-        return local.report().memberIds().stream().map(MemberIdentity::nodeOf).allMatch(monitor::readsSavedMessages);
     }
 
     @Override

@@ -76,6 +76,5 @@ class SuccessionIT {
         a.cluster.close();
 
         assertThat(nodes.leader()).isSameAs(b);
-        LocalNodes.await("the reports of all members", c.cluster::canSaveTransientMessages);
     }
 }

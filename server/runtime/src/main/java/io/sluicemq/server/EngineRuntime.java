@@ -402,20 +402,17 @@ final class EngineRuntime {
     /**
      * Makes everything durable that the next leader should recover. The clients must be closed, so a further checkpoint
      * would extend their outage. It is written only if transient messages need it.
-     *
-     * @param savesTransient false to log only the number of the transient messages of durable queues
      */
-    void saveForSuccessor(boolean savesTransient) {
+    void saveForSuccessor() {
         BrokerEngine broker = engine();
         CompletableFuture<Long> unsaved = broker.countTransientMessages()
-                .thenCompose(count -> count > 0 && savesTransient
+                .thenCompose(count -> count > 0
                         ? broker.saveTransientMessages(SAVE_LIMIT)
                                 .thenCompose(lost -> broker.finalCheckpoint().thenApply(_ -> lost))
                         : broker.finalSync().thenApply(_ -> count));
         awaitOrLog(SAVE_LIMIT.plus(CHECKPOINT_TIMEOUT), guard(unsaved).thenAccept(lost -> {
             if (lost > 0) {
-                LogEvent.TRANSIENT_MESSAGES_LOST.log(LOG, "The handover discards {} transient messages{}", lost,
-                        savesTransient ? "" : ", because a member runs an older release or has never responded");
+                LogEvent.TRANSIENT_MESSAGES_LOST.log(LOG, "The handover discards {} transient messages", lost);
             }
         }), LogEvent.TRANSIENT_MESSAGES_LOST, "The handover may discard transient messages");
     }

@@ -149,7 +149,7 @@ final class EpochRunner {
         if (finished.isDone() && !epoch.ended().isDone()) {
             engine.beginStop();
             closeConnections(finished.join());
-            engine.saveForSuccessor(cluster.canSaveTransientMessages());
+            engine.saveForSuccessor();
         } else {
             if (cluster.status().leader() == null) {
                 router.refuseUntilLeaderIsKnown().forEach(CompletableFuture::join);

@@ -153,10 +153,7 @@ final class SiteRuntime implements SourceSite.SiteDocuments {
 
         @Override
         public long saveTransientMessages() {
-            boolean allowed = runtime.node().map(node -> node.cluster().canSaveTransientMessages()).orElse(true);
-            long unsaved = engine.await(
-                    each -> allowed ? each.saveTransientMessages(SAVE_LIMIT) : each.countTransientMessages(),
-                    "saving transient messages");
+            long unsaved = engine.await(each -> each.saveTransientMessages(SAVE_LIMIT), "saving transient messages");
             engine.await(BrokerEngine::finalCheckpoint, "writing a checkpoint");
             // A standby does not copy a checkpoint again that has the position of its own.
             engine.await(BrokerEngine::checkpointAtNewPosition, "writing a checkpoint");

@@ -23,9 +23,6 @@ public final class FollowerHealth {
     private long transferSilence;
     private long forwardSilence;
     private boolean caughtUp;
-    /** For a leader without a table: an index that it has applied, and how long this node has lacked it. */
-    private long targetIndex = -1;
-    private long targetMillis;
 
     public FollowerHealth(String self, long incarnation, HealthLimits limits) {
         this.self = self;
@@ -44,20 +41,8 @@ public final class FollowerHealth {
         caughtUp = progress == Progress.UNKNOWN ? caughtUp : progress == Progress.CURRENT;
     }
 
-    /** Like {@link #observe}, for a leader of an older release. It has no table, so the applied indexes are compared. */
-    public void observeWithoutTable(Contact contact, long leaderApplied, long applied, long nowNanos) {
-        targetMillis += count(contact, true, nowNanos);
-        if (applied >= targetIndex) {
-            caughtUp = targetIndex >= 0 && targetMillis <= limits.lagMillis();
-            targetIndex = leaderApplied;
-            targetMillis = 0;
-        } else if (targetMillis > limits.lagMillis()) {
-            caughtUp = false;
-        }
-    }
-
     /** Without heartbeats, the leader has failed, and the clients should wait for the election. */
-    private long count(Contact contact, boolean accepting, long nowNanos) {
+    private void count(Contact contact, boolean accepting, long nowNanos) {
         long elapsed = clock.step(nowNanos);
         if (!contact.leader.equals(leader)) {
             reset(contact.leader);
@@ -65,7 +50,6 @@ public final class FollowerHealth {
         long counted = contact.heartbeats ? elapsed : 0;
         transferSilence = contact.transferPort ? 0 : transferSilence + counted;
         forwardSilence = contact.forwardPort ? 0 : forwardSilence + (accepting ? counted : 0);
-        return elapsed;
     }
 
     /** Call while no other node is known to lead. */
@@ -78,8 +62,6 @@ public final class FollowerHealth {
         leader = next;
         transferSilence = 0;
         forwardSilence = 0;
-        targetIndex = caughtUp ? 0 : -1;
-        targetMillis = 0;
     }
 
     public boolean isCaughtUp() {

@@ -92,7 +92,10 @@ public record MemberTable(List<Row> rows, boolean accepting, boolean stalled) {
         return new MemberTable(List.copyOf(rows), accepting, stalled);
     }
 
-    private static Progress progress(int code) {
-        return code < Progress.values().length ? Progress.values()[code] : Progress.UNKNOWN;
+    private static Progress progress(int code) throws IOException {
+        if (code >= Progress.values().length) {
+            throw new IOException("unknown progress code " + code);
+        }
+        return Progress.values()[code];
     }
 }

@@ -68,19 +68,6 @@ class FollowerHealthTest {
     }
 
     @Test
-    void shouldCompareAppliedIndexesUnderALeaderWithoutATable() {
-        health.observeWithoutTable(WORKING, 10, 5, tick());
-        health.observeWithoutTable(WORKING, 11, 9, tick());
-        assertThat(health.isCaughtUp()).isFalse();
-        health.observeWithoutTable(WORKING, 12, 10, tick());
-        assertThat(health.isCaughtUp()).isTrue();
-        for (int i = 0; i < 21; i++) {
-            health.observeWithoutTable(WORKING, 13, 11, tick());
-        }
-        assertThat(health.isCaughtUp()).isFalse();
-    }
-
-    @Test
     void shouldReadTheTableThatTheLeaderWrote() throws IOException {
         assertThat(MemberTable.read(NodePayload.decode(NodePayload.encode(CURRENT::write)))).isEqualTo(CURRENT);
     }
