@@ -150,7 +150,8 @@ record ClusterStatusView(LocalMember local, NodeMonitor monitor, LeadershipContr
                     report.usableBytes(),
                     local.diskSpace(monitor::latest).isLow(report),
                     report.version(),
-                    report.maxRecordVersion()));
+                    report.maxRecordVersion(),
+                    report.problem()));
         });
         return members;
     }

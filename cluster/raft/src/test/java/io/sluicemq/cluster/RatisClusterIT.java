@@ -1,5 +1,59 @@
 package io.sluicemq.cluster;
 
+import io.sluicemq.api.admin.ClusterStatus.NodeState;
+import io.sluicemq.api.admin.ClusterUnavailableException;
+import io.sluicemq.base.NodeProtocolVersions;
+import io.sluicemq.cluster.ClusterOptions.MutualTls;
+import io.sluicemq.cluster.net.NodePayload;
+import io.sluicemq.cluster.storage.DirectoryOrigin;
+import io.sluicemq.cluster.storage.MemberFiles;
+import io.sluicemq.cluster.storage.MemberIdentity;
+import io.sluicemq.store.JournalFiles;
+import io.sluicemq.store.disk.DiskFile;
+import io.sluicemq.store.replica.EpochEndedException;
+import io.sluicemq.testkit.FreePorts;
+import io.sluicemq.testkit.RunsElections;
+import io.sluicemq.testkit.TestCertificates;
+import io.sluicemq.testkit.TestDeadline;
+import java.io.IOException;
+import java.net.ConnectException;
+import java.net.Socket;
+import java.nio.ByteBuffer;
+import java.nio.channels.FileChannel;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.StandardOpenOption;
+import java.security.KeyStore;
+import java.util.Arrays;
+import java.util.List;
+import java.util.Map;
+import java.util.Random;
+import java.util.Set;
+import java.util.TreeMap;
+import java.util.UUID;
+import java.util.concurrent.CompletableFuture;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
+import javax.net.ssl.KeyManagerFactory;
+import javax.net.ssl.TrustManagerFactory;
+import javax.net.ssl.X509ExtendedKeyManager;
+import javax.net.ssl.X509ExtendedTrustManager;
+import org.apache.ratis.proto.RaftProtos.RaftRpcRequestProto;
+import org.apache.ratis.proto.RaftProtos.RequestVoteRequestProto;
+import org.apache.ratis.proto.grpc.RaftServerProtocolServiceGrpc;
+import org.apache.ratis.protocol.RaftGroupId;
+import org.apache.ratis.thirdparty.com.google.protobuf.ByteString;
+import org.apache.ratis.thirdparty.io.grpc.ManagedChannel;
+import org.apache.ratis.thirdparty.io.grpc.StatusRuntimeException;
+import org.apache.ratis.thirdparty.io.grpc.netty.NettyChannelBuilder;
+import org.apache.ratis.util.ProtoUtils;
+import org.awaitility.Awaitility;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
@@ -519,6 +573,8 @@ class RatisClusterIT {
                 .setRequestorId(ByteString.copyFromUtf8(c.identity().memberId()))
                 .setReplyId(ByteString.copyFromUtf8(addressee.memberId()))
                 .setRaftGroupId(ProtoUtils.toRaftGroupIdProtoBuilder(RaftGroupId.valueOf(addressee.clusterId())));
+        byte[] versions = ByteBuffer.allocate(Integer.BYTES).putInt(NodeProtocolVersions.CURRENT.encode()).array();
+        header.getRaftGroupIdBuilder().setId(header.getRaftGroupId().getId().concat(ByteString.copyFrom(versions)));
         var request = RequestVoteRequestProto.newBuilder().setServerRequest(header).setPreVote(true);
         ManagedChannel channel = NettyChannelBuilder.forAddress("127.0.0.1", node.address.port())
                 .proxyDetector(_ -> null)

@@ -4,6 +4,8 @@ import io.netty.buffer.ByteBuf;
 import io.sluicemq.api.transport.Protocol;
 import io.sluicemq.api.transport.ProtocolEngine;
 import io.sluicemq.base.LoopOwned;
+import io.sluicemq.base.NodeProtocolVersions;
+import io.sluicemq.base.NodeProtocolVersions.IncompatiblePeerException;
 import java.io.IOException;
 import java.util.List;
 import java.util.function.Supplier;
@@ -24,7 +26,7 @@ final class ProtocolDetector {
     private final NettyConnection connection;
     private final List<Protocol> protocols;
     private final ListenerConnectionRegistry connections;
-    /** Not null while a {@link RelayHeader} is expected. */
+    /** Not null while a {@link TrunkGreeting} or, on a stream, a {@link RelayHeader} is expected. */
     private @Nullable Supplier<ProtocolEngine> trunkFactory;
     private @Nullable RelayHeader relay;
 
@@ -71,23 +73,21 @@ final class ProtocolDetector {
         return false;
     }
 
-    /** @param trunks creates the engine if the header announces a {@link RelayTrunk} */
+    /** @param trunks creates the engine if the connection is a socket, and therefore a {@link RelayTrunk} */
     void expectRelayHeader(Supplier<ProtocolEngine> trunks) {
         trunkFactory = trunks;
     }
 
     private void readRelayHeader(ByteBuf in, Supplier<ProtocolEngine> trunks) {
         try {
+            if (!(connection.channel() instanceof RelayStream)) {
+                readTrunkGreeting(in, trunks);
+                return;
+            }
             RelayHeader header = RelayHeader.read(in);
             if (header != null && header.closed()) {
                 connections.forEach(each -> each.onRelayedClientClosed(header));
                 connection.close();
-            } else if (header != null && header.isTrunk() && !(connection.channel() instanceof RelayStream)) {
-                trunkFactory = null;
-                relay = header;
-                connection.authenticated();
-                connection.start(trunks);
-                connection.out().writeByte(RelayHeader.TRUNK_ACCEPTED);
             } else if (header != null) {
                 trunkFactory = null;
                 connection.setOrigin(new ConnectionOrigin(header.connection(), header.client()));
@@ -99,6 +99,28 @@ final class ProtocolDetector {
             connections.unknownProtocol();
             connection.abort();
         }
+    }
+
+    private void readTrunkGreeting(ByteBuf in, Supplier<ProtocolEngine> trunks) throws IOException {
+        TrunkGreeting greeting = TrunkGreeting.read(in);
+        if (greeting == null) {
+            return;
+        }
+        var response = new TrunkGreeting(NodeProtocolVersions.CURRENT, greeting.node());
+        try {
+            response.versions().negotiate("the follower", greeting.versions());
+        } catch (IncompatiblePeerException e) {
+            // The transfer port logs a warning about the same node.
+            LOG.debug("{}: {}", connection.name(), e.getMessage());
+            response.write(connection.out());
+            connection.close();
+            return;
+        }
+        trunkFactory = null;
+        relay = RelayHeader.of(connection, greeting.node());
+        connection.authenticated();
+        connection.start(trunks);
+        response.write(connection.out());
     }
 
     void rejectProtocol() {

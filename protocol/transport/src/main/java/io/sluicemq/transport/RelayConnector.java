@@ -1,5 +1,19 @@
 package io.sluicemq.transport;
 
+import io.netty.buffer.ByteBuf;
+import io.sluicemq.api.link.LinkTlsConfig;
+import io.sluicemq.api.link.LinkUrl;
+import io.sluicemq.api.link.OutboundConnector;
+import io.sluicemq.api.transport.ProtocolEngine;
+import io.sluicemq.api.transport.TransportConnection;
+import io.sluicemq.base.Loop;
+import io.sluicemq.base.LoopOwned;
+import io.sluicemq.base.NodeProtocolVersions;
+import java.io.IOException;
+import java.util.ArrayDeque;
+import java.util.Objects;
+import org.jspecify.annotations.Nullable;
+
 import static java.util.Objects.requireNonNull;
 
 import io.netty.buffer.ByteBuf;
@@ -12,21 +26,17 @@ import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
 import java.util.ArrayDeque;
 import java.util.Objects;
-import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 
 /**
  * Opens one loop's connections to a forward port as streams of a few {@link RelayTrunk}s, so that they need no TCP or TLS
- * handshake. A leader that does not know trunks gets a socket for each.
+ * handshake.
  */
 @LoopOwned
 final class RelayConnector implements OutboundConnector {
 
     /** A follower has half as many loops as an engine, and the streams of a trunk run on the loop that has accepted it. */
     static final int TRUNKS_PER_LOOP = 2;
-
-    /** How long a leader is assumed not to know trunks. It may be upgraded and elected again. */
-    private static final long FALLBACK_NANOS = TimeUnit.SECONDS.toNanos(30);
 
     private final String node;
     private final TcpConnector connector;
@@ -64,7 +74,6 @@ final class RelayConnector implements OutboundConnector {
         private Loop.Timer timer = () -> {};
         private @Nullable NettyConnection socket;
         private @Nullable RelayTrunk trunk;
-        private boolean usesSockets;
         /** Null while the route may be used. */
         private @Nullable String failure;
 
@@ -92,16 +101,13 @@ final class RelayConnector implements OutboundConnector {
         }
 
         private void serveWaiting() {
-            while ((failure != null || usesSockets || trunk != null)
-                    && waiting.poll() instanceof ConnectHandler handler) {
+            while ((failure != null || trunk != null) && waiting.poll() instanceof ConnectHandler handler) {
                 loop.failures().runGuarded(() -> serve(handler));
             }
         }
 
         private void serve(ConnectHandler handler) {
-            if (usesSockets) {
-                connector.connect(url, tls, loop, handler);
-            } else if (trunk != null && trunk.isUsable()) {
+            if (trunk != null && trunk.isUsable()) {
                 connector.connect(trunk, url, handler);
             } else {
                 handler.onConnectFailed(Objects.requireNonNullElse(failure, "connection closed"));
@@ -125,7 +131,7 @@ final class RelayConnector implements OutboundConnector {
         public ProtocolEngine onConnected(TransportConnection connected) {
             socket = (NettyConnection) connected;
             if (failure == null) {
-                RelayHeader.ofTrunk(connected, node).write(connected.out());
+                new TrunkGreeting(NodeProtocolVersions.CURRENT, node).write(connected.out());
             } else {
                 connected.abort();
             }
@@ -139,28 +145,22 @@ final class RelayConnector implements OutboundConnector {
 
         @Override
         protected void handshake(ByteBuf in) {
-            switch (in.readByte()) {
-                case RelayHeader.TRUNK_ACCEPTED -> {
+            try {
+                if (TrunkGreeting.read(in) instanceof TrunkGreeting greeting) {
+                    NodeProtocolVersions.CURRENT.negotiate("the leader", greeting.versions());
                     timer.cancel();
                     trunk = new RelayTrunk(requireNonNull(socket), loop, connector.budget(), null);
                     forwardTo(trunk);
                 }
-                case RelayHeader.ACCEPTED -> {
-                    timer.cancel();
-                    timer = loop.schedule(FALLBACK_NANOS, () -> end("the leader may have been upgraded"));
-                    usesSockets = true;
-                    requireNonNull(socket).close();
-                }
-                default -> end("the port is not a forward port");
+            } catch (IOException e) {
+                end(requireNonNull(e.getMessage()));
             }
             serveWaiting();
         }
 
         @Override
         protected void onHandshakeAborted() {
-            if (!usesSockets) {
-                end(Objects.requireNonNullElse(requireNonNull(socket).failure(), "connection closed"));
-            }
+            end(Objects.requireNonNullElse(requireNonNull(socket).failure(), "connection closed"));
         }
     }
 }

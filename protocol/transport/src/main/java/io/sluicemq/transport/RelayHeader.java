@@ -33,12 +33,6 @@ public record RelayHeader(
 
     static final byte ACCEPTED = 6;
 
-    /** The response to {@link #ofTrunk}. A release without trunks takes that header for a client's, and accepts it. */
-    static final byte TRUNK_ACCEPTED = 7;
-
-    /** No client's connection has this name. */
-    private static final String TRUNK = "trunk 1";
-
     private static final int MAGIC = 0x534d5232;
     private static final int PREFIX_BYTES = 2 * Integer.BYTES;
     private static final int MAX_BYTES = 64 * 1024;
@@ -47,16 +41,6 @@ public record RelayHeader(
     public static RelayHeader of(TransportConnection client, String node) {
         return new RelayHeader(client.name(), client.peer(), new EntryPoint(node, client.entryPoint().tls()),
                 ThreadLocalRandom.current().nextLong(), false);
-    }
-
-    /** Asks the leader to treat a follower's connection as a {@link RelayTrunk}. */
-    static RelayHeader ofTrunk(TransportConnection socket, String node) {
-        RelayHeader own = of(socket, node);
-        return new RelayHeader(TRUNK, own.client, own.entryPoint, own.id, false);
-    }
-
-    boolean isTrunk() {
-        return connection.equals(TRUNK);
     }
 
     public RelayHeader asCloseNotice() {

@@ -10,8 +10,10 @@ import io.sluicemq.api.link.LinkTlsConfig;
 import io.sluicemq.api.link.LinkUrl;
 import io.sluicemq.api.transport.Protocol;
 import io.sluicemq.api.transport.TransportConnection;
+import io.sluicemq.base.NodeProtocolVersions;
 import io.sluicemq.base.TaskFailureHandler;
 import io.sluicemq.base.resource.ResourceRegistry;
+import io.sluicemq.testkit.TestDeadline;
 import java.io.IOException;
 import java.net.ConnectException;
 import java.net.InetAddress;
@@ -84,6 +86,7 @@ class ClientRelayIT {
 
     private static final String HOST = "127.0.0.1";
     private static final byte[] FRAME = {0, 0, 0, 1, 42};
+    private static final byte[] GREETING = greeting(NodeProtocolVersions.CURRENT);
     private static final int TRUNKS = 2 * RelayConnector.TRUNKS_PER_LOOP;
 
     private final TaskFailureHandler failures = new TaskFailureHandler();
@@ -148,36 +151,64 @@ class ClientRelayIT {
             try (var _ = connect(follower)) {
                 leader.accept().close();
                 try (Socket second = leader.accept()) {
-                    assertThat(second.getInputStream().readNBytes(3)).asString().isEqualTo("SMR");
+                    assertThat(second.getInputStream().readNBytes(GREETING.length)).isEqualTo(GREETING);
                 }
             }
         }
     }
 
     @Test
-    void shouldForwardTheRetainedInputOfAResetClientToALeaderWithoutTrunks() throws Exception {
+    void shouldForwardTheRetainedInputOfAResetClientToTheNextLeader() throws Exception {
         CompletableFuture<TransportConnection> opened = new CompletableFuture<>();
         follower.route(follower.newService(loops, List.of(new StubProtocol("ECHO", wire -> {
             opened.complete(wire);
             return relay.open(wire);
         })), false));
+        awaitAcceptingLoop();
+        try (Socket client = connect(follower)) {
+            opened.get();
+            client.setSoLinger(true, 0);
+        }
+        CompletableFuture<byte[]> received = new CompletableFuture<>();
+        elect("a", new StubProtocol("ECHO", _ -> new ForwardingEngine() {
+            @Override
+            protected void handshake(ByteBuf in) {
+                if (in.isReadable("ECHO".length() + FRAME.length)) {
+                    received.complete(ByteBufUtil.getBytes(in.readSlice(in.readableBytes())));
+                }
+            }
+        }));
+        assertThat(received.get(TestDeadline.SECONDS, TimeUnit.SECONDS)).endsWith(FRAME);
+    }
+
+    private static byte[] greeting(NodeProtocolVersions versions) {
+        ByteBuf bytes = Unpooled.buffer();
+        new TrunkGreeting(versions, "b").write(bytes);
+        return ByteBufUtil.getBytes(bytes);
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {"0", "900-901"})
+    void shouldStateItsVersionsToAnIncompatibleFollowerAndClose(String versions) throws Exception {
+        TcpListener leader = elect("a", StubProtocol.echo());
+        try (Socket node = new Socket(HOST, leader.address().getPort())) {
+            node.setSoTimeout(TestDeadline.MILLIS);
+            node.getOutputStream().write(greeting(NodeProtocolVersions.parse(versions)));
+            assertThat(node.getInputStream().readAllBytes()).isEqualTo(GREETING);
+        }
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {"0", "900-901"})
+    void shouldForwardNoClientToAnIncompatibleLeader(String versions) throws Exception {
         try (ServerSocket leader = new ServerSocket(0, 1, InetAddress.getLoopbackAddress())) {
             leader.setSoTimeout(TestDeadline.MILLIS);
             announce("a", leader.getLocalPort());
-            loops.all().forEach(loop -> CompletableFuture.runAsync(() -> {}, loop::execute).join());
-            try (Socket client = connect(follower)) {
-                opened.get();
-                client.setSoLinger(true, 0);
-            }
-            try (Socket trunk = leader.accept()) {
-                trunk.getOutputStream().write(RelayHeader.ACCEPTED);
-                assertThat(RelayHeader.read(Unpooled.wrappedBuffer(trunk.getInputStream().readAllBytes())).isTrunk())
-                        .isTrue();
-            }
-            try (Socket forwarded = leader.accept()) {
-                forwarded.setSoTimeout(TestDeadline.MILLIS);
-                forwarded.getOutputStream().write(RelayHeader.ACCEPTED);
-                assertThat(forwarded.getInputStream().readAllBytes()).endsWith(FRAME);
+            try (var _ = connect(follower); Socket trunk = leader.accept()) {
+                trunk.setSoTimeout(TestDeadline.MILLIS);
+                assertThat(trunk.getInputStream().readNBytes(GREETING.length)).isEqualTo(GREETING);
+                trunk.getOutputStream().write(greeting(NodeProtocolVersions.parse(versions)));
+                assertThat(trunk.getInputStream().read()).isEqualTo(-1);
             }
         }
     }
@@ -191,6 +222,7 @@ class ClientRelayIT {
             opened.complete(wire);
             return relay.open(wire);
         })), false));
+        awaitAcceptingLoop();
         elect("a", new StubProtocol("ECHO", wire -> {
             reader.complete(new BlockedReader(wire, drains));
             return reader.join();
@@ -252,7 +284,7 @@ class ClientRelayIT {
             loops.all().forEach(loop -> CompletableFuture.runAsync(() -> {}, loop::execute).join());
             try (var _ = connect(follower); Socket silent = leader.accept()) {
                 silent.setSoTimeout(TestDeadline.MILLIS);
-                silent.getOutputStream().write(RelayHeader.TRUNK_ACCEPTED);
+                silent.getOutputStream().write(GREETING);
                 assertThat(silent.getInputStream().readAllBytes()).endsWith(frame(RelayTrunk.CLOSE, 1, 0));
             }
         }
@@ -265,12 +297,10 @@ class ClientRelayIT {
         TcpListener leader = elect("a", new StubProtocol("ECHO", wire -> new BlockedReader(wire, false)));
         var peer = new Authenticator.Peer("192.0.2.1:1", false, null, ClientPolicy.DEFAULT.login());
         var entryPoint = new TransportConnection.EntryPoint("b", false);
-        ByteBuf header = Unpooled.buffer();
-        new RelayHeader("trunk 1", peer, entryPoint, 7, false).write(header);
         try (Socket node = new Socket(HOST, leader.address().getPort())) {
             node.setSoTimeout(TestDeadline.MILLIS);
-            header.readBytes(node.getOutputStream(), header.readableBytes());
-            assertThat(node.getInputStream().read()).isEqualTo(RelayHeader.TRUNK_ACCEPTED);
+            node.getOutputStream().write(GREETING);
+            assertThat(node.getInputStream().readNBytes(GREETING.length)).isEqualTo(GREETING);
             ByteBuf client = Unpooled.buffer();
             new RelayHeader("client", peer, entryPoint, 8, false).write(client);
             ByteBuf bytes = Unpooled.buffer().writeBytes(frame(RelayTrunk.OPEN, 1, 0))
@@ -292,17 +322,14 @@ class ClientRelayIT {
     @Test
     void shouldReportSaturationWhileAStreamWaitsForTheBudget() throws Exception {
         var oneClient = new SocketBudget.Limits(17, false, 100, 1L << 30, 1L << 30);
-        var peer = new Authenticator.Peer("192.0.2.1:1", false, null, ClientPolicy.DEFAULT.login());
-        ByteBuf header = Unpooled.buffer();
-        new RelayHeader("trunk 1", peer, new TransportConnection.EntryPoint("b", false), 7, false).write(header);
         try (var limited = new NettyLoopGroup(1, SocketIoBackend.preferred(), failures, Duration.ZERO,
                 new SocketBudget(oneClient, new ResourceRegistry()))) {
             TcpListener leader = TcpListener.bind(limited, ListenerOptions.of(HOST, 0));
             leader.route(leader.newService(limited, List.of(StubProtocol.echo()), true));
             try (Socket node = new Socket(HOST, leader.address().getPort())) {
                 node.setSoTimeout(TestDeadline.MILLIS);
-                node.getOutputStream().write(ByteBufUtil.getBytes(header));
-                assertThat(node.getInputStream().read()).isEqualTo(RelayHeader.TRUNK_ACCEPTED);
+                node.getOutputStream().write(GREETING);
+                assertThat(node.getInputStream().readNBytes(GREETING.length)).isEqualTo(GREETING);
                 assertThat(leader.isSaturated()).isFalse();
 
                 node.getOutputStream().write(frame(RelayTrunk.OPEN, 1, 0));
@@ -354,6 +381,7 @@ class ClientRelayIT {
             opened.complete(wire);
             return relay.open(wire);
         })), false));
+        awaitAcceptingLoop();
         elect("a", StubProtocol.echo());
         byte[] frame = ByteBuffer.allocate(1 << 16).putInt((1 << 16) - 4).array();
         int frames = 2048;
@@ -408,8 +436,13 @@ class ClientRelayIT {
         header.write(bytes);
         assertThat(RelayHeader.read(bytes.slice(0, bytes.readableBytes() - 1))).isNull();
         try (Socket node = new Socket(HOST, leader.address().getPort())) {
+            node.getOutputStream().write(GREETING);
+            node.getInputStream().skipNBytes(GREETING.length);
+            node.getOutputStream().write(frame(RelayTrunk.OPEN, 1, 0));
+            node.getOutputStream().write(frame(RelayTrunk.DATA, 1, bytes.readableBytes()));
             bytes.readBytes(node.getOutputStream(), bytes.readableBytes());
-            assertThat(node.getInputStream().read()).isEqualTo(RelayHeader.ACCEPTED);
+            assertThat(node.getInputStream().readNBytes(10)).endsWith(RelayHeader.ACCEPTED);
+            node.getOutputStream().write(frame(RelayTrunk.DATA, 1, "ECHO".length()));
             node.getOutputStream().write("ECHO".getBytes(StandardCharsets.US_ASCII));
             assertThat(seen.get()).isEqualTo(header);
         }

@@ -1,5 +1,51 @@
 package io.sluicemq.standby;
 
+import com.rabbitmq.client.AMQP;
+import com.rabbitmq.client.Channel;
+import com.rabbitmq.client.Connection;
+import com.rabbitmq.client.ConnectionFactory;
+import com.rabbitmq.client.MessageProperties;
+import io.sluicemq.adminapi.ApiJson;
+import io.sluicemq.adminclient.AdminSocketClient;
+import io.sluicemq.api.admin.StandbyView;
+import io.sluicemq.base.NodeProtocolVersions;
+import io.sluicemq.cluster.net.NodeConnection;
+import io.sluicemq.cluster.net.NodeNetwork;
+import io.sluicemq.cluster.net.NodePayload;
+import io.sluicemq.cluster.net.NodeRequest;
+import io.sluicemq.cluster.net.SnapshotRead;
+import io.sluicemq.metadata.config.format.ConfigException;
+import io.sluicemq.metadata.users.UsersFile;
+import io.sluicemq.server.InternalBroker;
+import io.sluicemq.server.ServeOptions;
+import io.sluicemq.server.StartupException;
+import io.sluicemq.standby.StandbyPromotion.Consent;
+import io.sluicemq.testkit.FreePorts;
+import io.sluicemq.testkit.MetricsPortAssertions;
+import io.sluicemq.testkit.RunsElections;
+import io.sluicemq.testkit.TcpProxy;
+import io.sluicemq.testkit.TestCertificates;
+import io.sluicemq.testkit.TestDeadline;
+import java.io.DataInputStream;
+import java.io.IOException;
+import java.io.PrintWriter;
+import java.io.StringWriter;
+import java.net.Socket;
+import java.net.SocketException;
+import java.nio.ByteBuffer;
+import java.nio.channels.FileChannel;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.StandardOpenOption;
+import java.util.List;
+import java.util.Map;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
@@ -369,9 +415,14 @@ class StandbyIT {
                 caller.connect(SOURCE).call(NodeRequest.OPEN_SNAPSHOT, new byte[28]);
             }
             try (Socket socket = new Socket("127.0.0.1", port)) {
-                ByteBuffer bytes = ByteBuffer.allocate(11 + SOURCE.length()).putInt(0x534d5102)
-                        .putShort((short) SOURCE.length()).put(SOURCE.getBytes(UTF_8)).put((byte) 100).putInt(0);
-                socket.getOutputStream().write(bytes.array());
+                socket.getOutputStream().write(NodePayload.encode(out -> {
+                    out.writeBytes("SMQ\2\0\1b\203\0\0\0\4");
+                    out.writeInt(NodeProtocolVersions.CURRENT.encode());
+                }));
+                var handshake = new DataInputStream(socket.getInputStream());
+                handshake.readByte();
+                handshake.skipNBytes(handshake.readInt());
+                socket.getOutputStream().write(new byte[] {100, 0, 0, 0, 0});
                 assertThat(firstByteOf(socket)).as("the answer to an unknown request").isEqualTo(-1);
             }
             assertThat(publish(a, 1)).isEqualTo(2);

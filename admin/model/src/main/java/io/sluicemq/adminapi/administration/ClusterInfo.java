@@ -13,7 +13,7 @@ public record ClusterInfo(
     public record MemberInfo(
             String name, String address, boolean voter, String state, long lagEntries, long syncedIndex,
             long syncedAgeMillis, long syncMillis, long usableBytes, boolean lowOnDisk, String version,
-            int maxRecordVersion) {}
+            int maxRecordVersion, String problem) {}
 
     public static ClusterInfo of(ClusterStatus status) {
         return new ClusterInfo(status.clusterId(), status.node(), status.state().label(),
@@ -25,6 +25,7 @@ public record ClusterInfo(
     private static MemberInfo member(ClusterStatus.Member member) {
         return new MemberInfo(member.name(), member.address(), member.voter(), member.state().label(),
                 member.lagEntries(), member.syncedIndex(), member.syncedAgeMillis(), member.syncMillis(),
-                member.usableBytes(), member.lowOnDisk(), member.version(), member.maxRecordVersion());
+                member.usableBytes(), member.lowOnDisk(), member.version(), member.maxRecordVersion(),
+                member.problem());
     }
 }

@@ -1,5 +1,31 @@
 package io.sluicemq.cluster.net;
 
+import io.sluicemq.base.LogSanitizer;
+import io.sluicemq.base.NodeProtocolVersions;
+import io.sluicemq.base.NodeProtocolVersions.IncompatiblePeerException;
+import java.io.BufferedInputStream;
+import java.io.BufferedOutputStream;
+import java.io.DataInputStream;
+import java.io.DataOutputStream;
+import java.io.EOFException;
+import java.io.IOException;
+import java.io.InputStream;
+import java.io.OutputStream;
+import java.net.InetAddress;
+import java.net.InetSocketAddress;
+import java.net.ProtocolException;
+import java.net.Socket;
+import java.net.SocketTimeoutException;
+import java.time.Duration;
+import java.util.Arrays;
+import java.util.concurrent.atomic.AtomicInteger;
+import javax.net.ssl.SSLContext;
+import javax.net.ssl.SSLParameters;
+import javax.net.ssl.SSLSocket;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import java.io.BufferedInputStream;
@@ -28,15 +54,17 @@ import org.slf4j.LoggerFactory;
 /**
  * A connection between two nodes with at most one request in flight. Only {@link #close} is thread-safe.
  *
- * <p>The caller first sends a protocol header and the name of the node that it expects. A frame is a type byte, a
- * 32-bit length and the payload. A server sends keep-alive frames while it handles a request, so one short timeout
- * detects a dead peer however long the request takes.
+ * <p>The caller first sends a protocol header and its name. Both sides then send one frame with their
+ * {@link NodeProtocolVersions}, to which the server adds its name. This handshake is the same in every version.
+ *
+ * <p>A frame is a type byte, a 32-bit length and the payload. A server sends keep-alive frames while it handles a
+ * request, so one short timeout detects a dead peer however long the request takes.
  */
 public final class NodeConnection implements AutoCloseable {
     static final int TICK_MILLIS = 100;
 
     private static final Logger LOG = LoggerFactory.getLogger(NodeConnection.class);
-    /** "SMQ" and the protocol version. */
+    /** Identifies the port, and does not change with the protocol version. */
     private static final int PROTOCOL_HEADER = 0x534d5102;
 
     private static final int MAX_FRAME_BYTES = 64 << 20;
@@ -49,6 +77,8 @@ public final class NodeConnection implements AutoCloseable {
     private static final int SUCCESS = 0x80;
     private static final int FAILURE = 0x81;
     private static final int KEEP_ALIVE = 0x82;
+    private static final int VERSIONS = 0x83;
+    private static final String NOT_A_CLUSTER_PORT = "the peer is not a cluster port with the same TLS settings";
     private static final NodeRequest[] TYPES = NodeRequest.values();
 
     private final Socket socket;
@@ -61,6 +91,7 @@ public final class NodeConnection implements AutoCloseable {
     private DataInputStream in = new DataInputStream(InputStream.nullInputStream());
     private DataOutputStream out = new DataOutputStream(OutputStream.nullOutputStream());
     private boolean handling;
+    private int version;
     private String callerIdentity = "";
 
     NodeConnection(Socket socket, Duration timeout) {
@@ -80,7 +111,9 @@ public final class NodeConnection implements AutoCloseable {
         void onKeepAlive() throws IOException;
     }
 
-    void connect(String node, String host, int port, @Nullable SSLContext tls) throws IOException {
+    /** Connects and completes the handshake. Any failure closes the connection. */
+    void connect(String self, NodeProtocolVersions versions, String peer, String host, int port,
+            @Nullable SSLContext tls) throws IOException {
         try {
             socket.connect(new InetSocketAddress(host, port));
             if (tls == null) {
@@ -93,10 +126,34 @@ public final class NodeConnection implements AutoCloseable {
                 openStreams(secure);
             }
             out.writeInt(PROTOCOL_HEADER);
-            out.writeUTF(node);
+            out.writeUTF(self);
+            writeFrame(VERSIONS, NodePayload.encode(fields -> fields.writeInt(versions.encode())));
+            version = versions.negotiate("node " + self, "node " + peer, readServerVersions(peer));
         } catch (IOException e) {
             throw abort(e);
         }
+    }
+
+    private NodeProtocolVersions readServerVersions(String expected) throws IOException {
+        int type = in.readUnsignedByte();
+        if (type == FAILURE) {
+            return NodeProtocolVersions.UNVERSIONED;
+        }
+        if (type != VERSIONS) {
+            throw new ProtocolException(NOT_A_CLUSTER_PORT);
+        }
+        DataInputStream fields = NodePayload.decode(readPayload());
+        NodeProtocolVersions versions = NodeProtocolVersions.decode(fields.readInt());
+        String server = fields.readUTF();
+        if (!server.equals(expected)) {
+            throw new IOException("the address belongs to node " + server);
+        }
+        return versions;
+    }
+
+    /** Returns the negotiated protocol version, which alone decides what may be sent on this connection. */
+    public int version() {
+        return version;
     }
 
     private void openStreams(Socket source) throws IOException {
@@ -123,7 +180,7 @@ public final class NodeConnection implements AutoCloseable {
                 throw new IOException(new String(readPayload(), UTF_8));
             }
             if (response != SUCCESS) {
-                throw new ProtocolException("the peer is not a cluster port with the same TLS settings");
+                throw new ProtocolException(NOT_A_CLUSTER_PORT);
             }
             byte[] result = readPayload();
             remainingTicks.set(NO_TIMEOUT);
@@ -141,8 +198,8 @@ public final class NodeConnection implements AutoCloseable {
         return cause instanceof EOFException ? new EOFException("connection closed by the peer") : cause;
     }
 
-    /** Authenticates the caller and reads its protocol header, within the timeout. */
-    void accept(String node, @Nullable SSLContext tls) throws IOException {
+    /** Authenticates the caller and completes the handshake, within the timeout. */
+    void accept(String self, NodeProtocolVersions versions, @Nullable SSLContext tls) throws IOException {
         if (tls == null) {
             openStreams(socket);
         } else {
@@ -155,12 +212,27 @@ public final class NodeConnection implements AutoCloseable {
         if (in.readInt() != PROTOCOL_HEADER) {
             throw new ProtocolException("unsupported protocol header");
         }
-        if (!in.readUTF().equals(node)) {
-            // Closing with unread input would reset the connection before the caller has the response.
-            in.readByte();
-            readPayload();
-            writeFrame(FAILURE, ("the address belongs to node " + node).getBytes(UTF_8));
-            throw new ProtocolException("the caller expects another node");
+        String name = in.readUTF();
+        boolean versioned = in.readUnsignedByte() == VERSIONS;
+        // Closing with unread input would reset the connection before the caller has the response.
+        DataInputStream request = NodePayload.decode(readPayload());
+        String caller = (versioned ? "node " + LogSanitizer.sanitize(name) : "the node") + " at "
+                + callerAddress().getHostAddress();
+        NodeProtocolVersions offered = NodeProtocolVersions.UNVERSIONED;
+        if (versioned) {
+            offered = NodeProtocolVersions.decode(request.readInt());
+            writeFrame(VERSIONS, NodePayload.encode(fields -> {
+                fields.writeInt(versions.encode());
+                fields.writeUTF(self);
+            }));
+        }
+        try {
+            version = versions.negotiate("node " + self, caller, offered);
+        } catch (IncompatiblePeerException e) {
+            if (!versioned) { // any other caller comes to the same result by itself
+                writeFrame(FAILURE, NodePayload.describe(e).getBytes(UTF_8));
+            }
+            throw e;
         }
     }
 
@@ -178,13 +250,9 @@ public final class NodeConnection implements AutoCloseable {
         for (int type; (type = in.read()) >= 0; remainingTicks.set(idleTicks)) {
             byte[] request = readPayload();
             if (type >= TYPES.length) {
-                if (maxFrameBytes < MAX_FRAME_BYTES) { // no handler would limit the rate of these requests
-                    throw new ProtocolException("unsupported request type " + type);
-                }
-                writeFrame(FAILURE, ("unsupported request type " + type).getBytes(UTF_8));
-            } else {
-                handle(handler, TYPES[type], request);
+                throw new ProtocolException("unsupported request type " + type);
             }
+            handle(handler, TYPES[type], request);
         }
     }
 

@@ -2,6 +2,8 @@ package io.sluicemq.cluster.net;
 
 import io.sluicemq.base.LogEvent;
 import io.sluicemq.base.LogRateLimiter;
+import io.sluicemq.base.NodeProtocolVersions;
+import io.sluicemq.base.NodeProtocolVersions.IncompatiblePeerException;
 import java.io.IOException;
 import java.net.BindException;
 import java.net.ConnectException;
@@ -38,6 +40,7 @@ public final class NodeNetwork implements AutoCloseable {
     public static final int MAX_CONNECTIONS_PER_PORT = 256;
 
     private final String node;
+    private final NodeProtocolVersions versions;
     private final Duration timeout;
     private final List<ServerSocket> listeners = new CopyOnWriteArrayList<>();
     private final List<Thread> acceptors = new CopyOnWriteArrayList<>();
@@ -51,6 +54,7 @@ public final class NodeNetwork implements AutoCloseable {
 
     private final LogRateLimiter connectionLog = new LogRateLimiter(TimeUnit.SECONDS.toNanos(10));
     private final LogRateLimiter requestLog = new LogRateLimiter(TimeUnit.SECONDS.toNanos(10));
+    private final LogRateLimiter versionLog = new LogRateLimiter(TimeUnit.SECONDS.toNanos(10));
     private volatile Settings settings = new Settings(Map.of(), null, null);
     private volatile @Nullable SSLContext tls;
 
@@ -70,7 +74,12 @@ public final class NodeNetwork implements AutoCloseable {
 
     /** Creates a network whose requests fail if the peer is silent for the timeout. */
     public NodeNetwork(String node, Duration timeout) {
+        this(node, NodeProtocolVersions.CURRENT, timeout);
+    }
+
+    NodeNetwork(String node, NodeProtocolVersions versions, Duration timeout) {
         this.node = node;
+        this.versions = versions;
         this.timeout = timeout;
         everyTick(NodeConnection::tick);
         everyTick(NodeConnection::keepAlive);
@@ -213,11 +222,13 @@ public final class NodeNetwork implements AutoCloseable {
             NodeConnection connection, PortService service, PendingHandshakes<NodeConnection> pending) {
         try (connection) {
             try {
-                connection.accept(node, tls);
+                connection.accept(node, versions, tls);
             } finally {
                 pending.remove(connection);
             }
             service.serve(connection);
+        } catch (IncompatiblePeerException e) {
+            logRefusal(e);
         } catch (IOException e) {
             // The calling node reports the failure.
             LOG.debug("Peer connection failed", e);
@@ -244,7 +255,16 @@ public final class NodeNetwork implements AutoCloseable {
         LogEvent.CLUSTER_PORT_FAILED.log(LOG, limiter, System.nanoTime(), "Cluster port: {}", problem, cause);
     }
 
-    /** Connects to the transfer port of the peer. */
+    private void logRefusal(IncompatiblePeerException cause) {
+        LogEvent.CLUSTER_PEER_INCOMPATIBLE.log(LOG, versionLog, System.nanoTime(), "Refused an incompatible node: {}",
+                cause.getMessage());
+    }
+
+    /**
+     * Connects to the transfer port of the peer.
+     *
+     * @throws IncompatiblePeerException if the two nodes have no protocol version in common
+     */
     public NodeConnection connect(String peer) throws IOException {
         Route route = settings.routes().get(peer);
         if (route == null) {
@@ -252,7 +272,13 @@ public final class NodeNetwork implements AutoCloseable {
         }
         // Ratis stops its threads by interrupting them, which only the socket of a channel notices.
         NodeConnection connection = register(SocketChannel.open().socket(), peer);
-        connection.connect(peer, route.host(), route.transferPort(), tls);
+        try {
+            connection.connect(node, versions, peer, route.host(), route.transferPort(), tls);
+        } catch (IncompatiblePeerException e) {
+            logRefusal(e);
+            throw e;
+        }
+        LOG.debug("Connected to node {} with protocol version {}", peer, connection.version());
         return connection;
     }
 

@@ -1,6 +1,6 @@
 package io.sluicemq.cluster.net;
 
-/** The requests between nodes. The ordinal is the wire code, so new constants go last. */
+/** The requests between nodes. The ordinal is the wire code, so a new constant goes last, in a new protocol version. */
 public enum NodeRequest {
     /** Tells a follower which entry it must have applied to continue from the leader's log. */
     CATCH_UP,

@@ -12,6 +12,7 @@ import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.locks.ReentrantLock;
 import org.apache.ratis.proto.RaftProtos.AppendEntriesReplyProto;
 import org.apache.ratis.proto.RaftProtos.AppendEntriesRequestProto;
+import org.apache.ratis.proto.RaftProtos.RaftRpcRequestProto;
 import org.apache.ratis.proto.RaftProtos.RequestVoteRequestProto;
 import org.apache.ratis.proto.RaftProtos.StartLeaderElectionRequestProto;
 import org.apache.ratis.proto.grpc.RaftServerProtocolServiceGrpc;
@@ -24,8 +25,8 @@ import org.apache.ratis.thirdparty.io.grpc.ServerInterceptor;
 import org.apache.ratis.thirdparty.io.grpc.Status;
 
 /**
- * Admits only elections and appends, and only those for this member. Lets the member record each vote and
- * acknowledgement before it is sent. Thread-safe.
+ * Admits only elections and appends, and only those that a compatible node sends to this member. Lets the member record
+ * each vote and acknowledgement before it is sent. Thread-safe.
  */
 final class ConsensusInterceptor implements ServerInterceptor {
     private static final Duration APPEND_TIMEOUT = Duration.ofMinutes(1);
@@ -126,23 +127,29 @@ final class ConsensusInterceptor implements ServerInterceptor {
             super(call);
         }
 
+        @SuppressWarnings("unchecked") // the request is replaced by one of its own class
         void receive(Q request, ServerCall.Listener<Q> ratis) {
             try {
-                if (request instanceof AppendEntriesRequestProto append) {
-                    member.checkAddressee(append.getServerRequest());
-                    append(append, () -> ratis.onMessage(request));
-                    return;
-                }
-                if (request instanceof RequestVoteRequestProto vote) {
-                    member.checkAddressee(vote.getServerRequest());
+                if (request instanceof AppendEntriesRequestProto sent) {
+                    var append = sent.toBuilder().setServerRequest(admit(sent.getServerRequest())).build();
+                    append(append, () -> ratis.onMessage((Q) append));
+                } else if (request instanceof RequestVoteRequestProto sent) {
+                    var vote = sent.toBuilder().setServerRequest(admit(sent.getServerRequest())).build();
                     member.checkCandidate(vote);
+                    ratis.onMessage((Q) vote);
                 } else {
-                    member.checkAddressee(((StartLeaderElectionRequestProto) request).getServerRequest());
+                    var sent = (StartLeaderElectionRequestProto) request;
+                    ratis.onMessage((Q) sent.toBuilder().setServerRequest(admit(sent.getServerRequest())).build());
                 }
-                ratis.onMessage(request);
             } catch (IOException e) {
                 refuse(e);
             }
+        }
+
+        private RaftRpcRequestProto admit(RaftRpcRequestProto sent) throws IOException {
+            RaftRpcRequestProto header = ConsensusVersions.checkAndRemove(sent);
+            member.checkAddressee(header);
+            return header;
         }
 
         private void append(AppendEntriesRequestProto request, Runnable ratis) throws IOException {

@@ -2,6 +2,7 @@ package io.sluicemq.cluster.raft;
 
 import io.sluicemq.base.LogEvent;
 import io.sluicemq.base.LogRateLimiter;
+import io.sluicemq.base.NodeProtocolVersions;
 import java.io.IOException;
 import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
@@ -134,7 +135,13 @@ final class FollowerAppender extends GrpcLogAppender {
         looped = true;
         try {
             // While the pipeline is full, Ratis would answer the reply to each heartbeat with another heartbeat.
-            return heartbeat && getHeartbeatWaitTimeMs() > 0 ? null : super.newAppendEntriesRequest(callId, heartbeat);
+            AppendEntriesRequestProto request =
+                    heartbeat && getHeartbeatWaitTimeMs() > 0 ? null : super.newAppendEntriesRequest(callId, heartbeat);
+            if (request == null) {
+                return null;
+            }
+            var header = ConsensusVersions.add(request.getServerRequest(), NodeProtocolVersions.CURRENT);
+            return request.toBuilder().setServerRequest(header).build();
         } catch (RaftLogIOException e) {
             LOGGER.debug("Reading the log for member {} failed", getFollowerId(), e);
             // A read also fails if its segment has just been purged.

@@ -1,5 +1,6 @@
 package io.sluicemq.cluster.raft;
 
+import io.sluicemq.base.NodeProtocolVersions;
 import io.sluicemq.cluster.net.NodeNetwork;
 import io.sluicemq.cluster.storage.MemberIdentity;
 import java.io.IOException;
@@ -187,7 +188,8 @@ final class GrpcEndpoint implements ServerFactory, RaftServerRpc {
             disconnect(services(), voter);
         }
         try {
-            return services().requestVote(request);
+            var header = ConsensusVersions.add(request.getServerRequest(), NodeProtocolVersions.CURRENT);
+            return services().requestVote(request.toBuilder().setServerRequest(header).build());
         } catch (IOException e) {
             if (!Thread.currentThread().isInterrupted()) { // Ratis interrupts the calls of a round that is over
                 voteConnections.remove(voter);
@@ -228,7 +230,8 @@ final class GrpcEndpoint implements ServerFactory, RaftServerRpc {
     @Override
     public StartLeaderElectionReplyProto startLeaderElection(StartLeaderElectionRequestProto request)
             throws IOException {
-        return services().startLeaderElection(request);
+        var header = ConsensusVersions.add(request.getServerRequest(), NodeProtocolVersions.CURRENT);
+        return services().startLeaderElection(request.toBuilder().setServerRequest(header).build());
     }
 
     @Override

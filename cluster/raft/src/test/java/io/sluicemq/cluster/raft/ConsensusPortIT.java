@@ -1,5 +1,68 @@
 package io.sluicemq.cluster.raft;
 
+import io.sluicemq.base.NodeProtocolVersions;
+import io.sluicemq.cluster.net.NodeNetwork;
+import io.sluicemq.cluster.storage.CorruptMemberException;
+import io.sluicemq.cluster.storage.MemberFiles;
+import io.sluicemq.cluster.storage.MemberIdentity;
+import io.sluicemq.cluster.storage.RaftDirectory;
+import io.sluicemq.cluster.storage.StoredMembership;
+import io.sluicemq.store.replica.LogPosition;
+import io.sluicemq.store.replica.Replica;
+import io.sluicemq.store.replica.ReplicaListener;
+import io.sluicemq.testkit.TestDeadline;
+import java.io.IOException;
+import java.net.BindException;
+import java.net.InetAddress;
+import java.net.InetSocketAddress;
+import java.net.ServerSocket;
+import java.net.Socket;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.List;
+import java.util.Map;
+import java.util.UUID;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.concurrent.TimeUnit;
+import org.apache.ratis.proto.RaftProtos.AppendEntriesReplyProto;
+import org.apache.ratis.proto.RaftProtos.AppendEntriesRequestProto;
+import org.apache.ratis.proto.RaftProtos.CommitInfoProto;
+import org.apache.ratis.proto.RaftProtos.GroupListRequestProto;
+import org.apache.ratis.proto.RaftProtos.InstallSnapshotRequestProto;
+import org.apache.ratis.proto.RaftProtos.LogEntryProto;
+import org.apache.ratis.proto.RaftProtos.RaftClientRequestProto;
+import org.apache.ratis.proto.RaftProtos.RaftConfigurationProto;
+import org.apache.ratis.proto.RaftProtos.RaftRpcRequestProto;
+import org.apache.ratis.proto.RaftProtos.RequestVoteRequestProto;
+import org.apache.ratis.proto.RaftProtos.SetConfigurationRequestProto;
+import org.apache.ratis.proto.RaftProtos.StartLeaderElectionRequestProto;
+import org.apache.ratis.proto.RaftProtos.StateMachineLogEntryProto;
+import org.apache.ratis.proto.RaftProtos.TermIndexProto;
+import org.apache.ratis.proto.grpc.AdminProtocolServiceGrpc;
+import org.apache.ratis.proto.grpc.RaftClientProtocolServiceGrpc;
+import org.apache.ratis.proto.grpc.RaftServerProtocolServiceGrpc;
+import org.apache.ratis.protocol.ClientId;
+import org.apache.ratis.protocol.RaftGroupId;
+import org.apache.ratis.protocol.RaftPeer;
+import org.apache.ratis.thirdparty.com.google.protobuf.ByteString;
+import org.apache.ratis.thirdparty.io.grpc.CallOptions;
+import org.apache.ratis.thirdparty.io.grpc.ManagedChannel;
+import org.apache.ratis.thirdparty.io.grpc.MethodDescriptor;
+import org.apache.ratis.thirdparty.io.grpc.netty.NettyChannelBuilder;
+import org.apache.ratis.thirdparty.io.grpc.stub.ClientCalls;
+import org.apache.ratis.thirdparty.io.grpc.stub.StreamObserver;
+import org.apache.ratis.util.ProtoUtils;
+import org.awaitility.Awaitility;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
@@ -146,6 +209,24 @@ class ConsensusPortIT implements RaftEvents, ReplicaListener {
     }
 
     @Test
+    void shouldRefuseTheAppendsAndElectionsOfAnIncompatibleNode() throws IOException {
+        start(0);
+        RaftRpcRequestProto tooOld = unversionedHeader().build();
+        RaftRpcRequestProto tooNew = ConsensusVersions.add(tooOld, new NodeProtocolVersions(900, 901));
+
+        Map.of(tooOld, "version 0", tooNew, "versions 900 to 901").forEach((header, versions) -> assertThat(List.of(
+                append(entry(5, 0).setServerRequest(header)),
+                send(RaftServerProtocolServiceGrpc.getRequestVoteMethod(),
+                        RequestVoteRequestProto.newBuilder().setServerRequest(header).setCandidateTerm(5).build()),
+                send(RaftServerProtocolServiceGrpc.getStartLeaderElectionMethod(),
+                        StartLeaderElectionRequestProto.newBuilder().setServerRequest(header).build())))
+                .allSatisfy(reply -> assertThatThrownBy(reply::join)
+                        .hasMessageContainingAll("the sender supports node protocol " + versions,
+                                "the receiver supports node protocol version")));
+        assertThat(member.term()).isZero();
+    }
+
+    @Test
     void shouldRecordAnAcknowledgementBeforeSendingIt() throws IOException {
         start(0);
         append(entry(1, 0)).join();
@@ -272,6 +353,10 @@ class ConsensusPortIT implements RaftEvents, ReplicaListener {
     }
 
     private RaftRpcRequestProto.Builder header() {
+        return ConsensusVersions.add(unversionedHeader().build(), NodeProtocolVersions.CURRENT).toBuilder();
+    }
+
+    private RaftRpcRequestProto.Builder unversionedHeader() {
         return RaftRpcRequestProto.newBuilder()
                 .setCallId(++callId)
                 .setRequestorId(ByteString.copyFromUtf8(LEADER))

@@ -102,6 +102,7 @@ public record ClusterStatus(
      * @param lowOnDisk whether that is too little for the journal; publishers need it on the leader and on a majority
      * @param version the product version, or empty if unknown
      * @param maxRecordVersion the highest record version that the node reads, or -1 if unknown
+     * @param problem why the node is unreachable or is not a working member; otherwise empty
      */
     public record Member(
             String name,
@@ -115,5 +116,6 @@ public record ClusterStatus(
             long usableBytes,
             boolean lowOnDisk,
             String version,
-            int maxRecordVersion) {}
+            int maxRecordVersion,
+            String problem) {}
 }

@@ -1,5 +1,46 @@
 package io.sluicemq.hostile.fuzz;
 
+import io.netty.buffer.ByteBuf;
+import io.netty.buffer.ByteBufUtil;
+import io.netty.buffer.Unpooled;
+import io.sluicemq.api.auth.Authenticator;
+import io.sluicemq.api.shard.ShardList;
+import io.sluicemq.api.shard.ShardNetwork;
+import io.sluicemq.api.shard.ShardSecrets;
+import io.sluicemq.api.transport.ProtocolEngine;
+import io.sluicemq.api.transport.TransportConnection.EntryPoint;
+import io.sluicemq.base.NodeProtocolVersions;
+import io.sluicemq.cluster.health.MemberTable;
+import io.sluicemq.cluster.net.NodeHandler;
+import io.sluicemq.cluster.net.NodePayload;
+import io.sluicemq.cluster.net.SnapshotRead;
+import io.sluicemq.cluster.standby.SiteHistory;
+import io.sluicemq.cluster.standby.SiteSnapshot;
+import io.sluicemq.harness.DeterministicBroker;
+import io.sluicemq.protocol.amqp091.codec.RawArguments;
+import io.sluicemq.store.JournalManifest;
+import io.sluicemq.testkit.FakeTransportConnection;
+import io.sluicemq.testkit.ManualLoop;
+import io.sluicemq.transport.RelayHeader;
+import io.sluicemq.transport.TrunkGreeting;
+import io.sluicemq.transport.handover.HandoverService;
+import java.io.ByteArrayInputStream;
+import java.io.DataOutputStream;
+import java.io.IOException;
+import java.io.InputStream;
+import java.io.OutputStream;
+import java.io.UncheckedIOException;
+import java.lang.reflect.InvocationHandler;
+import java.lang.reflect.Proxy;
+import java.net.InetAddress;
+import java.net.Socket;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Set;
+import java.util.UUID;
+import javax.security.auth.x500.X500Principal;
+
 import static io.sluicemq.hostile.fuzz.PrivateMember.constructor;
 import static io.sluicemq.hostile.fuzz.PrivateMember.method;
 import static io.sluicemq.hostile.fuzz.PrivateMember.target;
@@ -60,6 +101,8 @@ final class NodeTargets {
                 shardControl("codec-shard-accept", null), shardControl("codec-shard-dial", "b"), shardHandover(),
                 target("codec-cluster-relay", List.of(relayHeader()), IOException.class,
                         input -> RelayHeader.read(Unpooled.wrappedBuffer(input)) != null),
+                payload("codec-cluster-trunk-greeting", out -> out.writeBytes("SMQT\0\1\0\2\0\1b"),
+                        input -> TrunkGreeting.read(Unpooled.wrappedBuffer(input)) != null),
                 nodeFrames(),
                 payload("codec-cluster-report", NodeTargets::writeReport, input -> report.call((Object) input) != null),
                 payload("codec-cluster-http", out -> {
@@ -145,10 +188,15 @@ final class NodeTargets {
         PrivateMember restrict = method("cluster.net.NodeConnection", "restrict");
         PrivateMember accept = method("cluster.net.NodeConnection", "accept");
         PrivateMember serve = method("cluster.net.NodeConnection", "serve");
-        return payload("codec-cluster-frames", out -> out.write("SMQ\2\0\1a\1\0\0\0\1x".getBytes(US_ASCII)), input -> {
+        NodePayload.Writer seed = out -> {
+            out.writeBytes("SMQ\2\0\1b\203\0\0\0\4");
+            out.writeInt(NodeProtocolVersions.CURRENT.encode());
+            out.writeBytes("\1\0\0\0\1x");
+        };
+        return payload("codec-cluster-frames", seed, input -> {
             Object connection = create.call(new RecordedSocket(input), Duration.ofSeconds(1));
             restrict.call(connection, 4096, Duration.ofSeconds(1));
-            accept.call(connection, "a", null);
+            accept.call(connection, "a", NodeProtocolVersions.CURRENT, null);
             List<byte[]> requests = new ArrayList<>();
             serve.call(connection, (NodeHandler) (_, payload) -> {
                 requests.add(payload);
@@ -177,7 +225,6 @@ final class NodeTargets {
         out.write(new byte[2 * Long.BYTES]);
         new MemberTable(List.of(new MemberTable.Row("a", 1, MemberTable.Progress.CURRENT, 1, 1, 1, true)), true, false)
                 .write(out);
-        out.writeBoolean(true);
     }
 
     private static SiteSnapshot snapshot() throws IOException {
@@ -198,6 +245,11 @@ final class NodeTargets {
         @Override
         public void setTcpNoDelay(boolean on) {
             // The superclass would open a real socket.
+        }
+
+        @Override
+        public InetAddress getInetAddress() {
+            return InetAddress.getLoopbackAddress();
         }
 
         @Override

@@ -4,6 +4,7 @@ import io.sluicemq.adminapi.administration.ClusterInfo;
 import io.sluicemq.adminapi.administration.ClusterNodeRequest;
 import io.sluicemq.adminapi.administration.PendingClusterChange;
 import io.sluicemq.adminapi.administration.StopVerdict;
+import io.sluicemq.api.admin.ClusterStatus.NodeState;
 import io.sluicemq.cli.CommandGroup;
 import io.sluicemq.cli.http.BrokerConnectionOptions;
 import io.sluicemq.cli.http.HttpApiClient;
@@ -106,6 +107,10 @@ public final class ClusterCommand extends CommandGroup {
         }
         lines.add("");
         lines.addAll(table.lines());
+        status.members().stream()
+                .filter(member -> member.state().equals(NodeState.UNREACHABLE.label()))
+                .forEach(member -> lines
+                        .add("Node " + text(member.name()) + " is unreachable: " + text(member.problem())));
         return lines;
     }
 
