@@ -164,8 +164,8 @@ final class QueueJournalAdapter implements QueueJournal {
     }
 
     @Override
-    public long end() {
-        return storage.journal().end();
+    public boolean tryRecordDelivery(long position, boolean delivered) {
+        return storage.journal().tryRecordDelivery(queue.id(), position, delivered);
     }
 
     @Override

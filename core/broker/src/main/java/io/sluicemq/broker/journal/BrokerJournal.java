@@ -514,6 +514,19 @@ public final class BrokerJournal implements JournalListener {
         scheduleFlush();
     }
 
+    /**
+    * Records that one message is being delivered, or that its only delivery was not received. Returns false if the journal
+    * is short of space, because a consumer can receive and release the same message without end.
+    */
+    public boolean tryRecordDelivery(long queueId, long position, boolean delivered) {
+        if (isReserveLow() || (updates.operations() >= MAX_BUFFERED_REMOVALS && !flush())) {
+            return false;
+        }
+        updates.failed(queueId, position, delivered ? 0 : QueueUpdateRecord.NOT_RECEIVED);
+        scheduleFlush();
+        return true;
+    }
+
     /** Records a message's total number of failed deliveries. */
     public void failed(long queueId, long position, int count) {
         // The next checkpoint contains the count, and a consumer can fail the same message without end.

@@ -69,7 +69,7 @@ public final class JournalRecordFormatter {
         private final Map<Long, long[]> byQueue = new LinkedHashMap<>();
 
         private long[] of(long queueId) {
-            return byQueue.computeIfAbsent(queueId, id -> new long[] {0, -1, 0, -1});
+            return byQueue.computeIfAbsent(queueId, id -> new long[] {0, -1, 0, -1, 0, 0});
         }
 
         @Override
@@ -94,7 +94,7 @@ public final class JournalRecordFormatter {
 
         @Override
         public void failed(long queueId, long position, int count) {
-            of(queueId)[2]++;
+            of(queueId)[count == 0 ? 4 : count == QueueUpdateRecord.NOT_RECEIVED ? 5 : 2]++;
         }
 
         String text() {
@@ -106,7 +106,9 @@ public final class JournalRecordFormatter {
             String removed = counts[0] == 0 ? "" : " removed " + counts[0] + " (the last at " + counts[1] + ")";
             String failed = counts[2] == 0 ? "" : " failed deliveries " + counts[2];
             String delivered = counts[3] < 0 ? "" : " delivered up to " + counts[3];
-            return "queue " + queueId + ":" + removed + failed + delivered;
+            String sent = counts[4] == 0 ? "" : " deliveries " + counts[4];
+            String withdrawn = counts[5] == 0 ? "" : " withdrawn deliveries " + counts[5];
+            return "queue " + queueId + ":" + removed + failed + delivered + sent + withdrawn;
         }
     }
 

@@ -10,14 +10,18 @@ import java.nio.ByteBuffer;
  *  group   = tag(varint) ...               tag = count * 4 + kind
  *  kind 0    queue: count = 1; then zigzag(queueId - previous, initially 0); applies to the following groups
  *  kind 1    removed:          then zigzag((position - previous, initially 0) / 8), applied count times
- *  kind 2    delivered:        then the same
- *  kind 3    failed: count = 1, then the same, and the failed deliveries so far (varint) or a {@link DeadLetterMark}
+ *  kind 2    delivered up to:  then the same
+ *  kind 3    failed:           then the same, and the failed deliveries so far (varint), a {@link DeadLetterMark} or
+ *                              {@link #NOT_RECEIVED}; 0 records a delivery
  * </pre>
  *
  * <p>Equal-sized messages removed in order have equal deltas, so any number of them takes two groups. Operations are
   * decoded in insertion order. An instance is reused and owned by one loop.
  */
 public final class QueueUpdateRecord {
+
+    /** In place of a count: the recorded delivery never reached a client. No count is this high. */
+    public static final int NOT_RECEIVED = (1 << 30) + 1;
 
     /** Bounds the work that a corrupt record can cause. */
     static final int MAX_OPERATIONS = 1 << 28;
@@ -43,9 +47,14 @@ public final class QueueUpdateRecord {
 
     private int runKind;
     private long runDelta;
+    private int runFailures;
 
     public boolean isEmpty() {
         return operations == 0;
+    }
+
+    int operations() {
+        return operations;
     }
 
     /** Returns the payload size in bytes. */
@@ -68,9 +77,11 @@ public final class QueueUpdateRecord {
         if (count < 0) {
             throw new IllegalArgumentException("negative count of failed deliveries: " + count);
         }
+        if (count != runFailures) {
+            writeRun();
+            runFailures = count;
+        }
         add(FAILED, queueId, position);
-        writeRun();
-        NumberCodec.putVarint(groups, count);
     }
 
     private void add(int kind, long queueId, long position) {
@@ -104,6 +115,9 @@ public final class QueueUpdateRecord {
             reserve();
             NumberCodec.putVarint(groups, (long) run << 2 | runKind);
             NumberCodec.putVarint(groups, NumberCodec.zigzag(runDelta));
+            if (runKind == FAILED) {
+                NumberCodec.putVarint(groups, runFailures);
+            }
             run = 0;
         }
     }
@@ -149,7 +163,7 @@ public final class QueueUpdateRecord {
             int kind = (int) tag & 3;
             long count = tag >>> 2;
             long delta = NumberCodec.unzigzag(NumberCodec.readVarint(in));
-            if (count == 0 || count > (kind == QUEUE || kind == FAILED ? 1 : left)) {
+            if (count == 0 || count > (kind == QUEUE ? 1 : left)) {
                 throw new MalformedRecordException(
                         "invalid count " + count + " for queue update kind " + kind + "; " + left
                                 + " operations remain");

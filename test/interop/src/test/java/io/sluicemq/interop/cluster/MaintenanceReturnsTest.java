@@ -1,5 +1,33 @@
 package io.sluicemq.interop.cluster;
 
+import com.rabbitmq.client.Channel;
+import com.rabbitmq.client.MessageProperties;
+import io.sluicemq.harness.EmbeddedCluster;
+import io.sluicemq.harness.JmsLibrary;
+import io.sluicemq.harness.StompClient;
+import io.sluicemq.testkit.TestDeadline;
+import jakarta.jms.Connection;
+import jakarta.jms.JMSException;
+import jakarta.jms.Session;
+import java.net.InetAddress;
+import java.net.Socket;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.CountDownLatch;
+import java.util.concurrent.TimeUnit;
+import java.util.stream.IntStream;
+import org.apache.activemq.ActiveMQConnectionFactory;
+import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
+
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
@@ -138,7 +166,9 @@ class MaintenanceReturnsTest {
 
         Channel channel = cluster.connect("c").createChannel();
         for (String queue : queues) {
-            assertThat(prefetch(channel, queue, 3)).containsExactlyInAnyOrder("0", "1", "2");
+            await().atMost(TestDeadline.DURATION)
+                    .untilAsserted(() -> assertThat(channel.messageCount(queue)).as(queue).isEqualTo(3));
+            assertThat(channel.basicGet(queue, true).getEnvelope().isRedeliver()).as(queue).isTrue();
         }
     }
 
@@ -172,5 +202,42 @@ class MaintenanceReturnsTest {
         Channel next = cluster.connect("b").createChannel();
         next.basicReject(next.basicGet("poison", false).getEnvelope().getDeliveryTag(), true);
         assertThat(next.basicGet("poison", false)).isNull();
+    }
+
+    @ParameterizedTest
+    @ValueSource(booleans = {false, true})
+    void shouldDeliverTheMessagesThatASelectorSkippedToAClientThatAllowsNoRedelivery(boolean restarts)
+            throws Exception {
+        String queue = "skipped-" + restarts;
+        fill(queue, -1, 1_000);
+        var factory = new ActiveMQConnectionFactory("guest", "guest", "tcp://127.0.0.1:" + cluster.port("c"));
+        factory.getRedeliveryPolicy().setMaximumRedeliveries(0);
+        try (Connection connection = factory.createConnection()) {
+            connection.start();
+            Session session = connection.createSession(true, Session.SESSION_TRANSACTED);
+            var wanted = session.createTextMessage();
+            wanted.setBooleanProperty("wanted", true);
+            session.createProducer(session.createQueue(queue)).send(wanted);
+            session.commit();
+            assertThat(session.createConsumer(session.createQueue(queue), "wanted = TRUE").receive(TestDeadline.MILLIS))
+                    .isNotNull();
+            session.commit();
+        }
+
+        if (restarts) {
+            restart("a");
+        } else {
+            lead("b");
+        }
+
+        try (Connection connection = factory.createConnection()) {
+            connection.start();
+            Session session = connection.createSession(true, Session.SESSION_TRANSACTED);
+            var consumer = session.createConsumer(session.createQueue(queue));
+            for (int i = 0; i < 1_000; i++) {
+                assertThat(consumer.receive(TestDeadline.MILLIS)).as("message %d", i).isNotNull();
+            }
+            session.commit();
+        }
     }
 }

@@ -24,7 +24,8 @@ import java.util.function.LongUnaryOperator;
 @LoopOwned
 public final class JournaledMessages {
 
-    private static final long NONE_ACQUIRED = Long.MIN_VALUE;
+    /** In place of a count: a client has received and released the message, so only a recovery marks it as redelivered. */
+    private static final int ACQUIRED = -1;
     private static final int MARK_RECORD_BYTES = 512;
     /** Beyond this many entries of {@link #failed}, compaction advances {@link #recoveredUpTo} instead of adding one. */
     private static final int MAX_MOVED_MARKS = 16_384;
@@ -36,7 +37,7 @@ public final class JournaledMessages {
     private final Map<Long, PendingDeadLetter> deadLetters = new LinkedHashMap<>(0);
 
     private int durableDeadLetters;
-    /** Messages up to this position may have been delivered. */
+    /** Covers the deliveries since the last checkpoint for which the journal had no space to record them one by one. */
     private long deliveredUpTo = QueueEntry.NOT_JOURNALED;
 
     private long deliveredRecorded = QueueEntry.NOT_JOURNALED;
@@ -46,8 +47,6 @@ public final class JournaledMessages {
     private Map<Long, Integer> failed = new HashMap<>(0);
     /** The same for transient and pinned messages; 0 marks any redelivery. */
     private final Map<Long, Integer> failedTransient = new HashMap<>(0);
-    /** Highest sequence number of a paged message that a client returned; earlier ones count as acquired too. */
-    private long acquiredUpTo = NONE_ACQUIRED;
 
     /** A removed message that stays in checkpoints until its dead-lettered copy is journaled. */
     static final class PendingDeadLetter {
@@ -110,11 +109,12 @@ public final class JournaledMessages {
     /** Restores the delivery state of a paged-in entry. */
     public void onPagedIn(QueueEntry entry, long location) {
         entry.setRedelivered(entry.isJournaled() && entry.position() <= recoveredUpTo);
-        entry.setAcquired(entry.sequence() <= acquiredUpTo);
         Map<Long, Integer> known = isLostOnRestart(location) ? failedTransient : failed;
         if (!known.isEmpty()) {
             Integer count = known.remove(PagedIndex.position(location));
-            if (count != null) {
+            if (count != null && count == ACQUIRED) {
+                entry.setAcquired(true);
+            } else if (count != null) {
                 entry.markRedelivered();
                 entry.setDeliveryCount(count);
             }
@@ -122,10 +122,9 @@ public final class JournaledMessages {
     }
 
     public void onPagedOut(QueueEntry entry, long location) {
-        if (entry.acquired()) {
-            acquiredUpTo = Math.max(acquiredUpTo, entry.sequence());
-        }
-        if (isLostOnRestart(location)) {
+        if (entry.acquired() && !entry.redelivered()) {
+            setFailedDeliveries(location, ACQUIRED);
+        } else if (isLostOnRestart(location)) {
             if (entry.deliveryCount() > 0 || entry.redelivered()) {
                 failedTransient.put(PagedIndex.position(location), entry.deliveryCount());
             }
@@ -163,7 +162,8 @@ public final class JournaledMessages {
     public void copyDeliveryState(QueueEntry copy, long location) {
         int failures = failedDeliveries(location);
         copy.setRedelivered(failures >= 0);
-        copy.setAcquired(copy.sequence() <= acquiredUpTo);
+        copy.setAcquired(
+                (isLostOnRestart(location) ? failedTransient : failed).containsKey(PagedIndex.position(location)));
         copy.setDeliveryCount(Math.max(0, failures));
     }
 
@@ -187,7 +187,6 @@ public final class JournaledMessages {
     public void onPurged() {
         failed.clear();
         failedTransient.clear();
-        acquiredUpTo = NONE_ACQUIRED;
     }
 
     /** Keeps a message recoverable from this queue until {@link #completeDeadLetter} is called. */
@@ -260,8 +259,12 @@ public final class JournaledMessages {
         return deadLetters.values();
     }
 
-    long deliveredUpTo() {
-        return Math.max(deliveredUpTo, recoveredUpTo);
+    /** A checkpoint lists each delivered message, so a position that was recorded before it covers no later delivery. */
+    void onCheckpoint() {
+        if (deliveredUpTo == deliveredRecorded) {
+            deliveredUpTo = QueueEntry.NOT_JOURNALED;
+            deliveredRecorded = deliveredUpTo;
+        }
     }
 
     long recoveredUpTo() {
@@ -274,7 +277,9 @@ public final class JournaledMessages {
         if (withTransient) {
             all.putAll(failedTransient);
             all.keySet().removeIf(key -> key < 0);
+            all.values().removeIf(count -> count == ACQUIRED);
         }
+        all.replaceAll((_, count) -> Math.max(0, count));
         return all;
     }
 

@@ -28,7 +28,7 @@ import org.jspecify.annotations.Nullable;
  * <pre>
  *  section   = head | clock | entries | scheduled
  *  head      = 1 (u8) queue id (i64) delivered up to (i64) count (i32) count * { position (i64) failed deliveries (i32) }
- *              0 failed deliveries marks a delivered message whose record has moved beyond "delivered up to"
+ *              0 failed deliveries marks a delivered message beyond "delivered up to"
  *  clock     = 40 (u8) queue id (i64) time (i64) offset from the wall clock (i64)    of the queue's {@link SteadyClock}
  *  entries   = 6 (u8) queue id (i64) level (u16) a block of {@link IndexBlockCodec}
  *  scheduled = 7 (u8) queue id (i64) count (i32) count * { level (u16) position (i64) portion (i32) header bytes (i32)
@@ -105,13 +105,13 @@ public final class QueueSnapshot {
 
     /**
      * @param scheduled a list that the snapshot takes over
-     * @param forExport adds the transient messages that have a record. It also lists each delivered message, because
-     *     an export does not keep the order of all positions.
+     * @param forExport adds the transient messages that have a record
      */
     public static QueueSnapshot of(long id, JournaledMessages journaled, List<ScheduledMessage> scheduled,
             boolean forExport) {
         ReadyMessages ready = journaled.ready();
-        long deliveredUpTo = forExport ? journaled.recoveredUpTo() : journaled.deliveredUpTo();
+        long deliveredUpTo = journaled.recoveredUpTo();
+        journaled.onCheckpoint();
         Map<Long, Integer> failed = journaled.failed(forExport);
         PrioritySnapshot[] levels = new PrioritySnapshot[ready.levels()];
         for (JournaledMessages.PendingDeadLetter each : journaled.deadLetters()) {
@@ -120,6 +120,8 @@ public final class QueueSnapshot {
             }
             if (each.marked || each.isTransient) {
                 failed.put(each.position, each.mark.encode());
+            } else if (!forExport) {
+                failed.put(each.position, 0); // recovery returns it to the queue, and a client may have rejected it
             }
             open(levels, each.level).residents.add(new ResidentEntry(
                     BEFORE_ALL, each.position, each.portion, each.headerBytes, each.bodyBytes, each.expiresAtMillis));
@@ -128,14 +130,14 @@ public final class QueueSnapshot {
             if (includes(entry, forExport) && entry.isScheduled()) {
                 scheduled.add(ScheduledMessage.of(entry, ready.level(entry)).withoutTransientFlag());
             } else if (includes(entry, forExport)) {
-                add(levels, ready.level(entry), entry, deliveredUpTo, failed);
+                add(levels, ready.level(entry), entry, deliveredUpTo, failed, forExport);
             }
         }
         for (int number = 0; number < levels.length; number++) {
             int priority = number;
             ready.forEachResident(number, entry -> {
                 if (includes(entry, forExport)) {
-                    add(levels, priority, entry, deliveredUpTo, failed);
+                    add(levels, priority, entry, deliveredUpTo, failed, forExport);
                 }
             });
             if (ready.hasPaged(number)) {
@@ -207,13 +209,14 @@ public final class QueueSnapshot {
     }
 
     private static void add(
-            PrioritySnapshot[] levels, int number, QueueEntry entry, long deliveredUpTo, Map<Long, Integer> failed) {
+            PrioritySnapshot[] levels, int number, QueueEntry entry, long deliveredUpTo, Map<Long, Integer> failed,
+            boolean forExport) {
         long position = PagedIndex.position(entry.position());
         open(levels, number).residents.add(new ResidentEntry(
                 entry.sequence(), position, entry.portion(), entry.queuedMessage().headerBytes(),
                 entry.queuedMessage().bodyBytes(),
                 entry.steadyExpiryMillis()));
-        boolean delivered = entry.redelivered() || !entry.isReady();
+        boolean delivered = (forExport ? entry.redelivered() : entry.acquiredBefore()) || !entry.isReady();
         if (entry.deliveryCount() > 0 || delivered && position > deliveredUpTo) {
             failed.put(position, entry.deliveryCount());
         }

@@ -1,5 +1,37 @@
 package io.sluicemq.broker.queue.checkpoint;
 
+import io.sluicemq.api.message.Message;
+import io.sluicemq.api.message.MessageCapacityCharge;
+import io.sluicemq.base.SteadyClock;
+import io.sluicemq.broker.journal.BrokerJournal;
+import io.sluicemq.broker.journal.CommitRecord;
+import io.sluicemq.broker.journal.DeadLetterMark;
+import io.sluicemq.broker.journal.MalformedRecordException;
+import io.sluicemq.broker.journal.QueueUpdateRecord;
+import io.sluicemq.broker.queue.entry.QueueEntry;
+import io.sluicemq.broker.queue.index.IndexBlock;
+import io.sluicemq.broker.queue.index.IndexBlockCodec;
+import io.sluicemq.broker.queue.index.IndexEntry;
+import io.sluicemq.broker.queue.index.PagedIndex;
+import io.sluicemq.broker.queue.index.ScheduledMessage;
+import io.sluicemq.broker.settings.options.QueueOptions;
+import io.sluicemq.store.JournalReplayVisitor;
+import io.sluicemq.store.RecordSource;
+import java.nio.ByteBuffer;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.function.Consumer;
+import java.util.function.LongConsumer;
+import java.util.function.LongPredicate;
+import java.util.function.LongUnaryOperator;
+import java.util.stream.IntStream;
+import java.util.stream.Stream;
+import org.agrona.collections.LongHashSet;
+import org.jspecify.annotations.Nullable;
+
 import static java.util.Objects.requireNonNull;
 
 import io.sluicemq.api.message.Message;
@@ -163,6 +195,7 @@ public class RecoveredMessages {
     }
 
     public void onRemoved(long position) {
+        failed.remove(position);
         removed.add(position);
         if (deliveries != null) {
             deliveries.onRemoved(position);
@@ -175,8 +208,10 @@ public class RecoveredMessages {
 
     public void onDeliveryFailed(long position, int deliveries) {
         DeadLetterMark mark = DeadLetterMark.decode(deliveries);
-        if (mark == null) {
-            failed.put(position, deliveries);
+        if (deliveries == QueueUpdateRecord.NOT_RECEIVED) {
+            failed.remove(position, 0);
+        } else if (mark == null) {
+            failed.merge(position, deliveries, Math::max);
         } else {
             deadLetterMarks.put(position, mark);
         }

@@ -50,8 +50,8 @@ public interface QueueJournal {
     /** Schedules a record of the position up to which messages may have been delivered. */
     void recordDelivered();
 
-    /** Returns the position that the next record will have at least. */
-    long end();
+    /** Records or withdraws the delivery of one message; returns false if the journal has no space for that. */
+    boolean tryRecordDelivery(long position, boolean delivered);
 
     void recordFailedDelivery(long position, int count);
 

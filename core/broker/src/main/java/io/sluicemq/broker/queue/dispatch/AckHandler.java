@@ -179,7 +179,12 @@ public final class AckHandler {
     /** Applies the effect of a return; returns false if the message has left the queue instead. */
     private boolean applyReturn(QueueEntry entry, ReturnReason reason, @Nullable Completion completion) {
         return switch (reason.effect()) {
-            case NONE -> true;
+            case NONE -> {
+                if (entry.isJournaled() && !entry.acquiredBefore()) {
+                    queue.journal().tryRecordDelivery(entry.position(), false); // or else the next checkpoint withdraws it
+                }
+                yield true;
+            }
             case ACQUIRED -> {
                 entry.setAcquired(true);
                 yield true;

@@ -44,8 +44,7 @@ public final class Dispatcher {
     private boolean suspended;
     /** Null unless the queue has had a dispatch rate. */
     private @Nullable DispatchThrottle throttle;
-    /** Null unless the queue is replicated and has had a backlog. */
-    private @Nullable DeliveryLookahead lookahead;
+
     /** Whether consumers keep unused shared credit until the current page-in ends. */
     private boolean creditRetained;
 
@@ -206,22 +205,7 @@ public final class Dispatcher {
         if (!filters && !queue.options().quorum()) {
             queue.consumers().keepTurn(consumer);
         }
-        if (receiver.holdsDeliveries() && isRecordedInAdvance(entry, receiver)) {
-            receiver.send(queue.loop(), entry);
-        } else {
-            entry.deliver(queue.loop());
-        }
-    }
-
-    private boolean isRecordedInAdvance(QueueEntry entry, QueueConsumer receiver) {
-        // A presettled delivery must wait for the record of its removal.
-        if (!entry.isJournaled() || receiver.isPresettled() || receiver.forwards()) {
-            return false;
-        }
-        if (lookahead == null && queue.ready().size() > 0) {
-            lookahead = new DeliveryLookahead(queue);
-        }
-        return lookahead != null && lookahead.onDelivered(entry);
+        entry.deliver(queue.loop());
     }
 
     @Nullable
@@ -346,7 +330,8 @@ public final class Dispatcher {
         entry.setSlot(consumer.writtenBytes() + consumer.unwrittenBytes());
         queue.unacked().add(entry);
         queue.counters().add(Counter.UNSETTLED_MESSAGES, 1);
-        if (entry.isJournaled() && queue.journaled().onDelivered(entry.position())) {
+        if (entry.isJournaled() && !queue.journal().tryRecordDelivery(entry.position(), true)
+                && queue.journaled().onDelivered(entry.position())) {
             queue.journal().recordDelivered();
         }
     }

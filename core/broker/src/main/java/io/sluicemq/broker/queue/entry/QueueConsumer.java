@@ -294,10 +294,6 @@ public class QueueConsumer {
         windowBytes = REPLICATED_WINDOW_BYTES;
     }
 
-    public boolean holdsDeliveries() {
-        return held != null;
-    }
-
     void deliver(Loop loop, QueueEntry entry) {
         // A browser's copy has no position.
         if (held != null && (entry.isJournaled() || browses())) {
