@@ -1,5 +1,35 @@
 package io.sluicemq.broker.host;
 
+import io.sluicemq.api.BrokerError.Kind;
+import io.sluicemq.api.admin.Counter;
+import io.sluicemq.api.topology.Ownership;
+import io.sluicemq.api.topology.QueueKind;
+import io.sluicemq.api.topology.QueueOperation;
+import io.sluicemq.base.Loop;
+import io.sluicemq.base.LoopOwned;
+import io.sluicemq.base.SnapshotRef;
+import io.sluicemq.broker.eventloop.QueueProxy;
+import io.sluicemq.broker.host.TopologyBudget.Named;
+import io.sluicemq.broker.journal.TopologyRecord;
+import io.sluicemq.broker.journal.TopologyRecord.Bound;
+import io.sluicemq.broker.journal.TopologyRecord.ExchangeDeclared;
+import io.sluicemq.broker.observe.metrics.LoopCounters;
+import io.sluicemq.broker.queue.Queue;
+import io.sluicemq.broker.queue.checkpoint.RecoveredMessages;
+import io.sluicemq.broker.recovery.RecoveredQueue;
+import io.sluicemq.broker.recovery.RecoveredVirtualHost;
+import io.sluicemq.broker.routing.Binding;
+import io.sluicemq.broker.routing.Exchange;
+import io.sluicemq.broker.routing.HeapSizeEstimator;
+import io.sluicemq.broker.routing.RoutingTable;
+import io.sluicemq.broker.routing.RoutingTableUpdateResult;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Set;
+import java.util.function.Predicate;
+import java.util.stream.Collectors;
+import org.jspecify.annotations.Nullable;
+
 import static java.util.Objects.requireNonNull;
 
 import io.sluicemq.api.BrokerError.Kind;
@@ -55,7 +85,7 @@ public final class TopologyPersistence {
         List<TopologyRecord> records = new ArrayList<>(writer.addresses().durableRecords());
         RoutingTable<QueueProxy> defaults = RoutingTable.withDefaults();
         for (Exchange<QueueProxy> exchange : table.exchanges()) {
-            if (exchange.spec().durable() && defaults.exchange(exchange.name()) == null) {
+            if (writer.isJournaled(exchange.spec()) && defaults.exchange(exchange.name()) == null) {
                 records.add(declared(exchange));
             }
         }
@@ -70,7 +100,7 @@ public final class TopologyPersistence {
         }
         for (Exchange<QueueProxy> exchange : table.exchanges()) {
             for (Binding binding : exchange.bindings()) {
-                if (TopologyWriter.isDurable(table, binding)) {
+                if (writer.isJournaled(table, binding)) {
                     records.add(Bound.of(host.name(), binding.toSpec(), writer.budget().userOf(binding)));
                 }
             }
@@ -97,7 +127,7 @@ public final class TopologyPersistence {
         Predicate<@Nullable Exchange<QueueProxy>> lasts = exchange -> exchange != null
                 && (exchange.spec().durable() || exchange.spec().ownership().is(Ownership.Kind.ORDINARY));
         for (Exchange<QueueProxy> exchange : table.exchanges()) {
-            if (!exchange.spec().durable() && lasts.test(exchange)) {
+            if (!writer.isJournaled(exchange.spec()) && lasts.test(exchange)) {
                 records.add(declared(exchange));
             }
         }
@@ -114,7 +144,7 @@ public final class TopologyPersistence {
                         ? lasts.test(table.exchange(binding.destination()))
                         : table.queue(binding.destination()) instanceof QueueProxy proxy
                                 && (proxy.queue().isJournaled() || lastsUntilRestart(proxy));
-                if (lasts.test(exchange) && destinationLasts && !TopologyWriter.isDurable(table, binding)
+                if (lasts.test(exchange) && destinationLasts && !writer.isJournaled(table, binding)
                         && !binding.arguments().asMap().containsKey(TopologyWriter.TRANSIENT_BINDING)) {
                     records.add(Bound.of(host.name(), binding.toSpec(), writer.budget().userOf(binding)));
                 }
@@ -137,7 +167,11 @@ public final class TopologyPersistence {
         RoutingTable<QueueProxy> table = published.get();
         int exchanges = 0;
         int bindings = 0;
+        Set<String> sources = recovered.bindings().stream().map(Bound::source).collect(Collectors.toSet());
         for (ExchangeDeclared each : recovered.exchanges()) {
+            if (accounts != null && !each.durable() && each.autoDelete() && !sources.contains(each.name())) {
+                continue; // its bindings ended with the previous leader, so nothing else would delete it
+            }
             var spec = TopologyWriter.routingSpec(each.toSpec());
             if (table.declareExchange(spec) instanceof RoutingTableUpdateResult.Applied<QueueProxy> applied) {
                 table = applied.table();

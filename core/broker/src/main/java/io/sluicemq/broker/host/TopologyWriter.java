@@ -1,5 +1,49 @@
 package io.sluicemq.broker.host;
 
+import io.sluicemq.api.BrokerError;
+import io.sluicemq.api.BrokerError.Kind;
+import io.sluicemq.api.Callback;
+import io.sluicemq.api.admin.Counter;
+import io.sluicemq.api.auth.UserPrincipal;
+import io.sluicemq.api.topology.Ownership;
+import io.sluicemq.api.topology.QueueKind;
+import io.sluicemq.api.topology.RoutingType;
+import io.sluicemq.api.topology.TopologyOperations.BindingSpec;
+import io.sluicemq.api.topology.TopologyOperations.ExchangeSpec;
+import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
+import io.sluicemq.api.topology.TopologyOperations.QueueStatus;
+import io.sluicemq.base.LoopOwned;
+import io.sluicemq.base.SnapshotRef;
+import io.sluicemq.base.resource.Holder;
+import io.sluicemq.base.resource.Share;
+import io.sluicemq.broker.eventloop.CrossLoopCallback;
+import io.sluicemq.broker.eventloop.LoopContext;
+import io.sluicemq.broker.eventloop.QueueProxy;
+import io.sluicemq.broker.host.TopologyBudget.Named;
+import io.sluicemq.broker.journal.TopologyRecord;
+import io.sluicemq.broker.journal.TopologyRecord.Bound;
+import io.sluicemq.broker.journal.TopologyRecord.ExchangeDeclared;
+import io.sluicemq.broker.queue.Queue;
+import io.sluicemq.broker.queue.context.QueueDefinition;
+import io.sluicemq.broker.recovery.RecoveredQueue;
+import io.sluicemq.broker.routing.Binding;
+import io.sluicemq.broker.routing.BindingFilter;
+import io.sluicemq.broker.routing.Exchange;
+import io.sluicemq.broker.routing.ExchangeType;
+import io.sluicemq.broker.routing.HeapSizeEstimator;
+import io.sluicemq.broker.routing.RouteFilter;
+import io.sluicemq.broker.routing.RoutingArguments;
+import io.sluicemq.broker.routing.RoutingTable;
+import io.sluicemq.broker.routing.RoutingTableUpdateResult;
+import io.sluicemq.broker.settings.QueueSettings;
+import io.sluicemq.broker.settings.options.QueueOptions;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.function.Predicate;
+import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
+
 import static java.util.Objects.requireNonNull;
 
 import io.sluicemq.api.BrokerError;
@@ -189,7 +233,7 @@ public final class TopologyWriter {
             outcome = published.get().declareExchange(declared);
         }
         if (outcome instanceof RoutingTableUpdateResult.Applied<QueueProxy> applied) {
-            if (spec.durable() && !chargeReserve(session,
+            if (isJournaled(declared) && !chargeReserve(session,
                     ExchangeDeclared.of(host.name(), spec, session.principal().id())::encode, response)) {
                 return;
             }
@@ -205,7 +249,8 @@ public final class TopologyWriter {
                     applied.table().withDefaultAlternate(spec.name(), host.policies().alternateOf(spec.name())),
                     List.of(), List.of());
         }
-        apply(outcome, spec.durable() ? ExchangeDeclared.of(host.name(), spec, session.principal().id()) : null, false,
+        apply(outcome, isJournaled(declared) ? ExchangeDeclared.of(host.name(), spec, session.principal().id()) : null,
+                false,
                 Kind.EXCHANGE,
                 spec.name(), response);
     }
@@ -239,7 +284,9 @@ public final class TopologyWriter {
         }
         RoutingTableUpdateResult<QueueProxy> outcome = published.get().bind(binding);
         TopologyRecord record =
-                isDurable(published.get(), binding) ? Bound.of(host.name(), effective, session.principal().id()) : null;
+                isJournaled(published.get(), binding)
+                        ? Bound.of(host.name(), effective, session.principal().id())
+                        : null;
         if (outcome instanceof RoutingTableUpdateResult.Applied<QueueProxy> applied) {
             boolean owned = !spec.toExchange() && published.get().queue(spec.destination()) instanceof QueueProxy queue
                     && queue.queue().owner() != null;
@@ -286,15 +333,33 @@ public final class TopologyWriter {
         }
     }
 
+    /**
+    * A cluster also keeps the non-durable exchanges that clients declare, as RabbitMQ's does. A change of leader would
+    * otherwise drop the bindings of durable queues whose consumers are offline.
+    */
+    boolean isJournaled(io.sluicemq.broker.routing.ExchangeSpec exchange) {
+        return exchange.durable()
+                || (exchange.ownership().is(Ownership.Kind.ORDINARY) && home.storage().journal().isReplicated());
+    }
+
+    boolean isJournaled(RoutingTable<QueueProxy> table, Binding binding) {
+        return hasLastingEnds(table, binding, exchange -> isJournaled(exchange.spec()));
+    }
+
     /** A binding is durable if both of its ends are. */
     public static boolean isDurable(RoutingTable<QueueProxy> table, Binding binding) {
+        return hasLastingEnds(table, binding, exchange -> exchange.spec().durable());
+    }
+
+    private static boolean hasLastingEnds(RoutingTable<QueueProxy> table, Binding binding,
+            Predicate<Exchange<QueueProxy>> lasts) {
         Exchange<QueueProxy> source = table.exchange(binding.source());
-        if (source == null || !source.spec().durable()) {
+        if (source == null || !lasts.test(source)) {
             return false;
         }
         if (binding.kind() == Binding.Kind.EXCHANGE) {
             Exchange<QueueProxy> destination = table.exchange(binding.destination());
-            return destination != null && destination.spec().durable();
+            return destination != null && lasts.test(destination);
         }
         QueueProxy queue = table.queue(binding.destination());
         return queue != null
@@ -344,13 +409,13 @@ public final class TopologyWriter {
         applied.removedBindings().forEach(budget::release);
         applied.deletedExchanges().forEach(exchange -> budget.release(new Named(Kind.EXCHANGE, exchange.name())));
         for (Binding binding : applied.removedBindings()) {
-            if (isDurable(before, binding)) {
+            if (isJournaled(before, binding)) {
                 durable = true;
                 append(new TopologyRecord.Unbound(Bound.of(host.name(), binding.toSpec(), null)));
             }
         }
         for (Exchange<QueueProxy> exchange : applied.deletedExchanges()) {
-            if (exchange.spec().durable()) {
+            if (isJournaled(exchange.spec())) {
                 durable = true;
                 append(new TopologyRecord.ExchangeDeleted(host.name(), exchange.name()));
             }
@@ -580,7 +645,7 @@ public final class TopologyWriter {
     private void publishBinding(RoutingTableUpdateResult.Applied<QueueProxy> applied, Binding binding) {
         home.counters().increment(Counter.BINDINGS);
         publish(applied,
-                isDurable(published.get(), binding)
+                isJournaled(published.get(), binding)
                         ? Bound.of(host.name(), binding.toSpec(), budget.userOf(binding))
                         : null);
         host.onBound(binding);

@@ -42,7 +42,8 @@ public final class RecoveredVirtualHost {
     }
 
     void declared(ExchangeDeclared exchange) {
-        exchanges.putIfAbsent(exchange.name(), exchange);
+        // A non-durable exchange can end without a record.
+        exchanges.merge(exchange.name(), exchange, (earlier, later) -> earlier.durable() ? earlier : later);
     }
 
     void deleted(TopologyRecord.ExchangeDeleted exchange) {

@@ -1,5 +1,6 @@
 package io.sluicemq.interop.cluster;
 
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import com.rabbitmq.client.Channel;
 import com.rabbitmq.client.MessageProperties;
 import io.sluicemq.harness.EmbeddedCluster;
@@ -239,5 +240,27 @@ class MaintenanceReturnsTest {
             }
             session.commit();
         }
+    }
+
+    @Test
+    void shouldKeepTheBindingOfADurableQueueToANonDurableExchange() throws Exception {
+        Channel before = cluster.connect("a").createChannel();
+        before.exchangeDeclare("events", "fanout", false);
+        before.queueDeclare("bound", true, false, false, null);
+        before.queueBind("bound", "events", "");
+        before.exchangeDeclare("abandoned", "fanout", false, true, null);
+        before.queueBind(before.queueDeclare().getQueue(), "abandoned", "");
+
+        restart("a");
+
+        Channel after = cluster.connect("c").createChannel();
+        after.exchangeDeclare("events", "fanout", false);
+        after.confirmSelect();
+        for (int i = 0; i < 100; i++) {
+            after.basicPublish("events", "", MessageProperties.PERSISTENT_TEXT_PLAIN, new byte[1]);
+        }
+        after.waitForConfirmsOrDie(TestDeadline.MILLIS);
+        assertThat(after.messageCount("bound")).isEqualTo(100);
+        assertThatThrownBy(() -> after.exchangeDeclarePassive("abandoned")).rootCause().hasMessageContaining("404");
     }
 }
