@@ -19,11 +19,11 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Runs {@code sluicemq journal} from the built archive on the golden journal of format 3. */
+/** Runs {@code sluicemq journal} from the built archive on the golden journal of format 4. */
 @Tag("full")
 class JournalCommandIT {
 
-    private static final Path GOLDEN = Path.of("../test/system/src/test/resources/io/sluicemq/crash/directory-3.zip");
+    private static final Path GOLDEN = Path.of("../test/system/src/test/resources/io/sluicemq/crash/directory-4.zip");
     private static final String FIRST_SEGMENT = "0000000000000000.log";
 
     @TempDir
@@ -51,7 +51,7 @@ class JournalCommandIT {
         ScriptRunner.Result dumped = run("journal", "dump", log.toString(), "--from", "0x1058", "--payload");
         assertThat(dumped.exitCode()).isZero();
         assertThat(dumped.out().getFirst()).matches(
-                "4184 type 5, 102 bytes, .*: 01020000000000000019012f04616765640567756573740316782d646561642d6c65747465722d65786368616e67650b000d782d6d6573736167652d74746c05e803000019782d646561642d6c65747465722d726f7574696e672d6b65790b06677261766573");
+                "4184 type 5, 62 bytes, .*: 01020000000000000049012f0673696e676c65056775657374093132372e302e302e310118782d73696e676c652d6163746976652d636f6e73756d657202");
         assertThat(dumped.out()).endsWith("intact");
     }
 

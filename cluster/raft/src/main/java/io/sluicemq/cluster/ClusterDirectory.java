@@ -7,7 +7,6 @@ import io.sluicemq.store.replica.Replica;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.Map;
-import java.util.OptionalInt;
 
 /** Inspects a data directory without loading Ratis. */
 public final class ClusterDirectory {
@@ -16,16 +15,6 @@ public final class ClusterDirectory {
     /** Returns whether the directory belongs to a cluster, even if its files are corrupt. */
     public static boolean isMember(Path data) {
         return new MemberFiles(data).hasClusterState();
-    }
-
-    /**
-     * Returns the record version of a member's cluster as of the member's last marker. It writes nothing.
-     *
-     * @return empty if the directory has no intact marker with documents
-     */
-    public static OptionalInt recordVersion(Path data) throws IOException {
-        Map<String, byte[]> documents = storedDocuments(data);
-        return documents.isEmpty() ? OptionalInt.empty() : OptionalInt.of(ClusterRecordVersion.of(documents));
     }
 
     /** Returns the replicated documents as of a member's last intact marker, if it has one. It writes nothing. */

@@ -21,12 +21,12 @@ final class ClusterRecordVersion {
         return replica == null ? RecordVersion.OLDEST.number() : of(replica.documents());
     }
 
-    /** A node that is still joining has no documents. Clusters of version 1 had only the other documents. */
+    /** A node that is still joining has no documents. */
     static int of(Map<String, byte[]> documents) {
         if (documents.get(DOCUMENT) instanceof byte[] stored) {
             return ByteBuffer.wrap(stored).getInt();
         }
-        return documents.isEmpty() ? RecordVersion.OLDEST.number() : 1;
+        return RecordVersion.OLDEST.number();
     }
 
     static byte[] encode(int version) {
@@ -35,9 +35,6 @@ final class ClusterRecordVersion {
 
     /** Returns why a node that reads versions up to {@code readable} cannot be a member, or empty if it can. */
     static Optional<String> objection(String node, int readable, int written) {
-        if (written < RecordVersion.OLDEST.number()) {
-            return Optional.of("the journal has record version " + written + ", which only unreleased builds read");
-        }
         return readable >= written
                 ? Optional.empty()
                 : Optional.of("the journal has record version " + written + ", but node " + node

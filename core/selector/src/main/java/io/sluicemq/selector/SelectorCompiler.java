@@ -1,7 +1,6 @@
 package io.sluicemq.selector;
 
 import io.sluicemq.api.message.MessageFilter;
-import io.sluicemq.api.message.SelectorTooComplexException;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -52,13 +51,13 @@ public final class SelectorCompiler {
     /**
      * Returns a result of {@link #parse} that may be used for a new consumer, subscription, binding or search.
      *
-     * @throws SelectorTooComplexException if the selector exceeds {@link #MAX_PASSES}
+     * @throws IllegalArgumentException if the selector exceeds {@link #MAX_PASSES}
      */
     public static @Nullable MessageFilter checkComplexity(@Nullable MessageFilter selector) {
         if (selector instanceof CompiledSelector compiled && compiled.passes() > MAX_PASSES) {
-            throw new SelectorTooComplexException("invalid selector: it is too complex, because its LIKE patterns and"
+            throw new IllegalArgumentException("invalid selector: it is too complex, because its LIKE patterns and"
                     + " comparisons of two properties read a value " + compiled.passes() + " times; the limit is "
-                    + MAX_PASSES, compiled);
+                    + MAX_PASSES);
         }
         return selector;
     }

@@ -43,7 +43,7 @@ final class JournalRecordFormat {
     /** A compaction copy. Payload: old position (8 bytes), original type (1), 3 zeros, original payload. */
     static final int MOVED = 252;
 
-    /** Repeats earlier records; see {@link MirroredRecord}. Older releases skip it, like every internal type. */
+    /** Repeats earlier records; see {@link MirroredRecord}. */
     static final int MIRROR = 251;
 
     /** Describes the copy directly before it. Payload: the first position of the record (8 bytes), the caller's bytes. */

@@ -8,7 +8,7 @@ public interface MirrorListener {
 
     MirrorListener NONE = (_, _, _) -> {};
 
-    /** Returns whether the records of a type should have a mirror. Those of an earlier release have none. */
+    /** Returns whether the records of a type should have a mirror. */
     default boolean isMirrored(int type) {
         return false;
     }

@@ -35,8 +35,8 @@ import org.jspecify.annotations.Nullable;
 record SegmentHeader(long start, UUID journalId, long previousStart) {
 
     static final int BYTES = 4096;
-    static final int FORMAT = 1;
-    static final int RECYCLED_FORMAT = 2;
+    static final int FORMAT = 3;
+    static final int RECYCLED_FORMAT = 4;
     static final long NEW_FILE = -1;
     private static final byte[] MAGIC = "SLUICLOG".getBytes(StandardCharsets.US_ASCII);
     private static final String SUFFIX = ".log";
@@ -136,7 +136,8 @@ record SegmentHeader(long start, UUID journalId, long previousStart) {
             intact &= checksumOfPrefix(in) == in.getInt();
         } else if (intact && format != FORMAT) {
             throw new UnsupportedJournalFormatException(directory, file + " has format " + format
-                    + ", but this version of SluiceMQ supports only formats " + FORMAT + " and " + RECYCLED_FORMAT);
+                    + ", but this version of SluiceMQ supports only formats " + FORMAT + " and " + RECYCLED_FORMAT
+                    + (format < FORMAT ? ". " + UnsupportedJournalFormatException.EXPORT_ADVICE : ""));
         }
         if (!intact || headerBytes != BYTES || start != startOf(file)) {
             throw new CorruptJournalException(directory, file, 0, "invalid segment header");

@@ -18,7 +18,7 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Checks that format 1 journals stay readable, and runs the inspector on one. */
+/** Checks that format 3 journals stay readable, and runs the inspector on one. */
 class JournalFormatCompatibilityTest {
 
     @TempDir
@@ -26,7 +26,7 @@ class JournalFormatCompatibilityTest {
 
     private String output;
 
-    /** Generates the contents of {@code format-1.zip}. Run once per format version. */
+    /** Generates the contents of {@code format-3.zip}. Run once per format version. */
     static SimulatedDisk writeGolden() throws IOException {
         SimulatedDisk disk = new SimulatedDisk();
         SimulatedJournal journal = SimulatedJournal.started(disk);
@@ -54,7 +54,7 @@ class JournalFormatCompatibilityTest {
 
     @BeforeEach
     void unpack() throws IOException {
-        try (InputStream in = JournalFormatCompatibilityTest.class.getResourceAsStream("format-1.zip");
+        try (InputStream in = JournalFormatCompatibilityTest.class.getResourceAsStream("format-3.zip");
                 ZipInputStream zip = new ZipInputStream(in)) {
             for (ZipEntry entry = zip.getNextEntry(); entry != null; entry = zip.getNextEntry()) {
                 Files.write(directory.resolve(Path.of(entry.getName()).getFileName()), zip.readAllBytes());
@@ -63,7 +63,7 @@ class JournalFormatCompatibilityTest {
     }
 
     @Test
-    void shouldReadFormat1() throws IOException {
+    void shouldReadFormat3() throws IOException {
         SimulatedJournal.Recovered recovered = new SimulatedJournal.Recovered();
         Journal journal = Journal.open(new FileSystemDisk(directory), SimulatedJournal.SMALL,
                 new ThreadWorkerScheduler("golden-"), recovered);
@@ -74,7 +74,7 @@ class JournalFormatCompatibilityTest {
     }
 
     @Test
-    void shouldReadFormat1WithoutItsCheckpoint() throws IOException {
+    void shouldReadFormat3WithoutItsCheckpoint() throws IOException {
         try (var checkpoints = Files.newDirectoryStream(directory, "checkpoint-*")) {
             for (Path file : checkpoints) {
                 Files.delete(file);
@@ -88,7 +88,7 @@ class JournalFormatCompatibilityTest {
     }
 
     @Test
-    void shouldWriteFormat1ByteForByte() throws IOException {
+    void shouldWriteFormat3ByteForByte() throws IOException {
         SimulatedDisk disk = writeGolden();
         for (SimulatedDisk.Entry each : disk.list()) {
             assertThat(directory.resolve(each.name())).hasBinaryContent(disk.content(each.name()));

@@ -363,13 +363,13 @@ class JournalRecoveryIT {
                 .isInstanceOf(UnsupportedJournalFormatException.class);
 
         byte[] newer = good.clone();
-        newer[8] = 3;
+        newer[8] = 99;
         java.util.zip.CRC32C crc = new java.util.zip.CRC32C();
         crc.update(newer, 0, 40);
         java.nio.ByteBuffer.wrap(newer).order(java.nio.ByteOrder.LITTLE_ENDIAN).putInt(40, (int) crc.getValue());
         other.put(name, newer);
         assertThatThrownBy(() -> new SimulatedJournal(other, OPTIONS))
-                .isInstanceOf(UnsupportedJournalFormatException.class).hasMessageContaining("format 3");
+                .isInstanceOf(UnsupportedJournalFormatException.class).hasMessageContaining("format 99");
         assertThat(other.content(name)).isEqualTo(newer);
     }
 

@@ -221,7 +221,7 @@ class MirrorTest implements MirrorListener {
     }
 
     @Test
-    void shouldReportARecordOfAnEarlierReleaseOnce() {
+    void shouldReportARecordWithoutAMirrorOnce() {
         journal.journal.retain(journal.append(TYPE, "old"), 3, 1);
         fillSegment();
 

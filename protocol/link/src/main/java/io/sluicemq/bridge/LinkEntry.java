@@ -2,7 +2,6 @@ package io.sluicemq.bridge;
 
 import io.sluicemq.api.link.FederatedResources;
 import io.sluicemq.api.link.LinkConfig;
-import io.sluicemq.api.link.LinkConsumerSpec;
 import io.sluicemq.api.link.LinkPolicy;
 import io.sluicemq.api.link.ShovelOptions;
 import io.sluicemq.api.topology.PublishDestination;
@@ -61,9 +60,6 @@ record LinkEntry(
 
     /** @throws IllegalArgumentException if a property is missing or invalid */
     static LinkEntry read(PeerProperties open) {
-        if (LinkConsumerSpec.isReserved(open.name(NAME))) {
-            throw new IllegalArgumentException("the entry's name is reserved");
-        }
         LinkPolicy policy = new LinkPolicy(
                 LinkPolicy.Mode.valueOf(open.name(MODE)), open.list(QUEUES), open.list(EXCLUDE), open.list(TOPICS),
                 LinkPolicy.DispatchType.valueOf(open.name(DISPATCH)), open.number(WINDOW, 0, Long.MAX_VALUE),

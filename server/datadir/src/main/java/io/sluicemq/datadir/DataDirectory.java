@@ -1,11 +1,11 @@
 package io.sluicemq.datadir;
 
 import io.sluicemq.base.FileErrorFormatter;
-import io.sluicemq.cluster.ClusterDirectory;
 import io.sluicemq.metadata.config.stored.StoredSettings;
 import io.sluicemq.metadata.config.user.UserConfigKeys;
 import io.sluicemq.shard.catalog.LocalShard;
 import io.sluicemq.store.JournalInspector;
+import io.sluicemq.store.UnsupportedJournalFormatException;
 import io.sluicemq.store.disk.DurableFiles;
 import io.sluicemq.store.disk.RecordVersion;
 import java.io.IOException;
@@ -187,13 +187,15 @@ public final class DataDirectory implements AutoCloseable {
     }
 
     /**
-     * Checks an existing directory without locking or changing it.
+     * Refuses a data directory of another version without locking or changing it. A path without a valid format file passes.
      *
-     * @throws DataDirectoryException if it is foreign, unreadable or in an unsupported format
+     * @throws DataDirectoryException if the format is too old or too new, or if the format file is unreadable
      */
-    public static void checkReadable(Path path) throws DataDirectoryException {
+    public static void checkVersion(Path path) throws DataDirectoryException {
         try {
-            checkFormat(path);
+            if (!isFormatFileLost(path)) {
+                checkFormat(path);
+            }
         } catch (IOException e) {
             throw unusable(path, e);
         }
@@ -234,7 +236,11 @@ public final class DataDirectory implements AutoCloseable {
                         + ", but this version of SluiceMQ reads only formats up to " + FORMAT
                         + "; use the release that wrote it, or restore a backup");
             }
-            checkSupported(path, format);
+            if (format < RecordVersion.OLDEST.number()) {
+                throw new DataDirectoryException("data directory " + path + " has format " + format
+                        + ", which only development builds before 0.1.0 read; nothing was changed. "
+                        + UnsupportedJournalFormatException.EXPORT_ADVICE);
+            }
             return true;
         }
         try (Stream<Path> files = Files.list(path)) {
@@ -250,18 +256,6 @@ public final class DataDirectory implements AutoCloseable {
             }
         }
         return false;
-    }
-
-    /** Refuses what only unreleased builds have written. Every command passes this check before it writes. */
-    static void checkSupported(Path path, int format) throws IOException, DataDirectoryException {
-        // A member's format file keeps the version with which the directory was created.
-        int version = ClusterDirectory.recordVersion(path).orElse(format);
-        if (version < RecordVersion.OLDEST.number()) {
-            throw DataDirectoryException.unsupported(path, "record version " + version);
-        }
-        if (Files.exists(path.resolve("shards.json"))) {
-            throw DataDirectoryException.unsupported(path, "a shard without a catalog");
-        }
     }
 
     private static String repairHint(Path path) throws IOException {

@@ -7,7 +7,6 @@ import io.sluicemq.cluster.ClusterDirectory;
 import io.sluicemq.store.JournalInspector;
 import io.sluicemq.store.JournalSalvage;
 import io.sluicemq.store.disk.DurableFiles;
-import io.sluicemq.store.disk.RecordVersion;
 import java.io.IOException;
 import java.io.PrintWriter;
 import java.io.StringWriter;
@@ -56,7 +55,7 @@ public final class DataDirectoryRepair {
         return 2;
     }
 
-    private static Path locate(Path dir) throws IOException {
+    private static Path locate(Path dir) throws IOException, DataDirectoryException {
         if (Files.isDirectory(dir.resolve(DataDirectory.JOURNAL_DIRECTORY))) {
             return dir;
         }
@@ -64,20 +63,18 @@ public final class DataDirectoryRepair {
         if (Files.isDirectory(absolute) && absolute.endsWith(DataDirectory.JOURNAL_DIRECTORY)) {
             return Objects.requireNonNull(absolute.getParent());
         }
+        DataDirectory.checkVersion(dir); // a standby has no journal directory
         throw new IOException("found no directory '" + DataDirectory.JOURNAL_DIRECTORY + "'");
     }
 
     private boolean lockAndRepair(boolean dryRun) throws IOException, DataDirectoryException {
-        if (!DataDirectory.isFormatFileLost(data)) {
-            DataDirectory.checkFormat(data); // before the advice below, which changes the directory
-        }
+        DataDirectory.checkVersion(data); // before the advice below, which changes the directory
         if (!dryRun && ClusterDirectory.isMember(data)) {
             throw new DataDirectoryException(data + " belongs to a cluster member, whose journal must equal the"
                     + " leader's; start the node to rebuild it or, if no other copy is left, move "
                     + data.resolve("cluster") + " away and repair the journal as a single broker's");
         }
         if (DataDirectory.isFormatFileLost(data)) {
-            DataDirectory.checkSupported(data, RecordVersion.CURRENT.number());
             // This fails unless this version reads the journal.
             RepairPlan.of(JournalSalvage.scan(journal), Features::newReplayer, virtualHost);
             out.println("CORRUPT " + DataDirectory.FORMAT_FILE + ": missing or invalid; "

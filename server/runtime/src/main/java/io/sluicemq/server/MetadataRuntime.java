@@ -120,8 +120,7 @@ final class MetadataRuntime implements MetadataTarget, CatalogMetadataStore.Shar
     /** Refuses, before anything is written, a data directory that this configuration would misread. */
     static void checkShardFiles(@Nullable Path data, boolean shard) throws DataDirectoryException {
         if (data != null && !shard && Files.exists(data.resolve(LocalShard.FILE))) {
-            // An unsupported directory must not get the advice to delete its catalog.
-            DataDirectory.checkReadable(data);
+            DataDirectory.checkVersion(data); // before the advice below, which changes the directory
             throw new StartupException("data directory " + data + " belongs to a shard, but the configuration has no"
                     + " shards section; add it, or delete " + LocalShard.FILE + " to run this broker alone", null);
         }

@@ -24,7 +24,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 
 class DataDirectoryIT {
 
-    private static final String FORMAT = "sluicemq data folder, format 3\n";
+    private static final String FORMAT = "sluicemq data folder, format 4\n";
 
     @TempDir
     Path temp;
@@ -83,7 +83,7 @@ class DataDirectoryIT {
 
         assertThatThrownBy(() -> DataDirectory.open(temp))
                 .hasMessage("data directory " + temp
-                        + " has format 99, but this version of SluiceMQ reads only formats up to 3;"
+                        + " has format 99, but this version of SluiceMQ reads only formats up to 4;"
                         + " use the release that wrote it, or restore a backup");
 
         assertThat(contents(temp)).hasSize(1);
@@ -96,7 +96,7 @@ class DataDirectoryIT {
 
         assertThatThrownBy(() -> DataDirectory.open(temp))
                 .hasMessage("cannot use data directory " + temp + ": " + file
-                        + " is corrupt: expected 'sluicemq data folder, format 3'");
+                        + " is corrupt: expected 'sluicemq data folder, format 4'");
 
         assertThat(contents(temp)).isEqualTo(Map.of("sluicemq.format", text));
     }

@@ -53,8 +53,8 @@ class AuthorizationRulesTest {
 
     @Test
     void shouldNoticeATestOfANamePrefix() {
-        assertThat(textTestsOf("io.sluicemq.broker.journal.TopologyRecord"))
-                .anyMatch(name -> name.contains("TopologyRecord.readQueue"));
+        assertThat(textTestsOf("io.sluicemq.api.topology.QueueKind"))
+                .anyMatch(name -> name.contains("QueueKind.ofName"));
     }
 
     @Test

@@ -105,7 +105,7 @@ record DirectoryImage(NavigableMap<String, byte[]> files) {
     }
 
     static boolean isRecycled(byte[] segmentHeader) {
-        return segmentHeader[8] == 2;
+        return segmentHeader[8] == 4;
     }
 
     /** Only the checksum tells a record from the stale contents of a recycled segment. */

@@ -28,12 +28,12 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Every broker must read the format 3 data that {@link GoldenDataDirectory} wrote. Each test uses its own queues. */
+/** Every broker must read the format 4 data that {@link GoldenDataDirectory} wrote. Each test uses its own queues. */
 @Tag("full")
 class GoldenDataDirectoryTest {
 
     private static final Path ARCHIVE =
-            Checkout.root().resolve("test/system/src/test/resources/io/sluicemq/crash/directory-3.zip");
+            Checkout.root().resolve("test/system/src/test/resources/io/sluicemq/crash/directory-4.zip");
 
     @TempDir
     static Path temp;

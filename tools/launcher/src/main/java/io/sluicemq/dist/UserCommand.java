@@ -8,6 +8,7 @@ import io.sluicemq.api.users.UserLimit;
 import io.sluicemq.base.FileErrorFormatter;
 import io.sluicemq.cli.CommandGroup;
 import io.sluicemq.datadir.DataDirectory;
+import io.sluicemq.datadir.DataDirectoryException;
 import io.sluicemq.metadata.users.UsersFileEditor;
 import io.sluicemq.server.BrokerFiles;
 import java.io.BufferedReader;
@@ -94,8 +95,15 @@ final class UserCommand extends CommandGroup {
         int edit(ToIntFunction<UsersFileEditor> edit) {
             boolean group = spec.parent().userObject() instanceof GroupCommand;
             BrokerFiles files = LocalBroker.files(spec, config, data);
+            Path named = usersFile == null ? files.usersFile() : usersFile;
+            try {
+                DataDirectory.checkVersion(named == null ? files.data() : named.resolveSibling(""));
+            } catch (DataDirectoryException e) {
+                spec.commandLine().getErr().println("sluicemq: " + e.getMessage());
+                return UsersFileEditor.EXIT_USAGE;
+            }
             return edit.applyAsInt(new UsersFileEditor(group ? AccountKind.GROUP : AccountKind.USER,
-                    usersFile == null ? files.usersFile() : usersFile, files.data(),
+                    named, files.data(),
                     Files.notExists(files.data().resolve(DataDirectory.JOURNAL_MARKER)),
                     spec.commandLine().getOut(), spec.commandLine().getErr()));
         }

@@ -110,8 +110,12 @@ public record SiteSnapshot(long takenMillis, SiteHistory history, JournalManifes
 
     public static SiteSnapshot decode(byte[] bytes) throws IOException {
         DataInputStream in = NodePayload.decode(bytes);
-        if (in.readInt() != FORMAT || in.readInt() > RecordVersion.CURRENT.number()) {
+        int format = in.readInt();
+        int recordVersion = in.readInt();
+        if (format != FORMAT || recordVersion > RecordVersion.CURRENT.number()) {
             throw new IOException("the data comes from a newer release of SluiceMQ; upgrade the standby");
+        } else if (recordVersion < RecordVersion.OLDEST.number()) {
+            throw new IOException("the data has record version " + recordVersion + ", which no release reads");
         }
         return new SiteSnapshot(in.readLong(), SiteHistory.parse(read(in)), JournalManifest.decode(read(in)), read(in));
     }

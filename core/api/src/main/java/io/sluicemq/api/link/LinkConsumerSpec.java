@@ -22,16 +22,4 @@ public record LinkConsumerSpec(
         int maxHops,
         @Nullable MessageFilter filter,
         long maxMessageBytes,
-        boolean numbered) {
-
-    /** The journals of the previous build may still hold the records of links with this prefix. No link may use it. */
-    public static final String SHARD_PREFIX = "amq.shard.";
-
-    /** Recovery takes a link with this prefix for the mark of an unsupported data directory. No link may use it. */
-    public static final String COPY_PREFIX = "amq.copies.";
-
-    /** Returns whether a bridge or federation with this name would be mistaken for a link of an earlier build. */
-    public static boolean isReserved(String name) {
-        return name.startsWith(SHARD_PREFIX) || name.startsWith(COPY_PREFIX);
-    }
-}
+        boolean numbered) {}

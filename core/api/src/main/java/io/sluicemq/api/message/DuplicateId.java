@@ -68,13 +68,13 @@ public record DuplicateId(long scope, long high, long low) implements Comparable
     public DuplicateId within(int virtualHostHash, long addressHash) {
         long withHost = ((long) virtualHostHash << 32) | (high & 0xffffffffL);
         return isSequence()
-                ? new DuplicateId((high | 1) + (addressHash << 1), withHost, low | Long.MIN_VALUE)
+                ? new DuplicateId((high | 1) + (addressHash << 1), withHost, low)
                 : new DuplicateId(addressHash << 1, withHost, low);
     }
 
     /**
      * Returns this ID in an eviction group, which replaces 24 bits of it. Caches ignore the group when
-     * they compare IDs, so the IDs in older journals remain valid.
+     * they compare IDs.
      */
     public DuplicateId inGroup(int group) {
         return new DuplicateId(scope, (high & ~GROUP_MASK) | (group & GROUP_MASK), low);
@@ -82,11 +82,6 @@ public record DuplicateId(long scope, long high, long low) implements Comparable
 
     public int group() {
         return (int) (high & GROUP_MASK);
-    }
-
-    /** Returns false for a sequence in an old journal, which lacks the sign bit that {@link #within} sets. */
-    public boolean hasVirtualHost() {
-        return !isSequence() || low < 0;
     }
 
     /** Returns the hash that {@link #within} stored. */

@@ -4,9 +4,7 @@ import static java.util.Objects.requireNonNull;
 
 import io.sluicemq.api.message.ConnectionIdentity;
 import io.sluicemq.api.message.MessageFilter;
-import io.sluicemq.api.message.SelectorTooComplexException;
 import io.sluicemq.api.topology.TopologyOperations.BindingSpec;
-import io.sluicemq.broker.journal.TopologyRecord;
 import io.sluicemq.broker.queue.Queue;
 import io.sluicemq.broker.routing.Binding;
 import io.sluicemq.broker.routing.BindingFilter;
@@ -63,16 +61,6 @@ final class BindingFactory {
                         ? session.connectionId()
                         : ConnectionIdentity.NO_CONNECTION);
         return of(spec, RoutingArguments.of(arguments).withFilter(filter));
-    }
-
-    /** A stored selector that this broker cannot parse must not prevent recovery, so it matches every message. */
-    static Binding restore(TopologyRecord.Bound stored, @Nullable Function<String, @Nullable MessageFilter> selectors) {
-        BindingSpec spec = stored.toSpec();
-        try {
-            return compile(spec, SelectorTooComplexException.ignoredBy(selectors), null);
-        } catch (IllegalArgumentException e) {
-            return of(spec);
-        }
     }
 
     /** A durable subscription has no owning connection, so its binding applies the queue's {@code no-local}. */

@@ -147,7 +147,7 @@ public final class DeclarationPlan {
         QueueOptions options;
         try {
             options = QueueOptions.parse(spec, hostName, filters);
-            ArgumentValidator.checkDeclaration(spec, current, hostName);
+            ArgumentValidator.checkDeclaration(spec, hostName);
             storage.apply(spec.kind()).checkDeclaration(spec, options, hostName);
         } catch (QueueOptions.InvalidQueueArgumentException e) {
             return e.error();

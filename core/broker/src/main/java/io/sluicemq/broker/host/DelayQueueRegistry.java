@@ -56,7 +56,7 @@ final class DelayQueueRegistry implements TopologyListener, OverdueQueues {
         this.host = host;
     }
 
-    /** Follows the start of the recovered queues. The exchanges of an earlier release have no queue yet. */
+    /** Follows the start of the recovered queues. A crash or a repair may have left an exchange without its queue. */
     void start() {
         for (QueueProxy each : host.table().queues()) {
             onQueueAdded(each);

@@ -134,7 +134,8 @@ public final class TopologyPersistence {
         for (QueueProxy proxy : table.queues()) {
             if (lastsUntilRestart(proxy) && writer.declared(proxy) instanceof TopologyRecord.QueueDeclared queue) {
                 records.add(new TopologyRecord.QueueDeclared(queue.host(), queue.id(), queue.name(), true, false, false,
-                        queue.declaredBy(), queue.arguments(), queue.ownership()));
+                        queue.declaredBy(), queue.arguments(), queue.ownership(), queue.application(),
+                        queue.readerOnly()));
                 records.add(new TopologyRecord.QueueImported(queue.id(), proxy.queue().persistence().originalId()));
             }
         }
@@ -191,7 +192,7 @@ public final class TopologyPersistence {
             if (table.addQueue(queue.name(), proxy) instanceof RoutingTableUpdateResult.Applied<QueueProxy> applied) {
                 table = applied.table();
                 restored.add(proxy);
-                if (each.isReaderOnly()) {
+                if (each.readerOnly()) {
                     distrusted.add(proxy);
                 }
                 if (queue.kind().has(QueueKind.Rule.QUEUE_QUOTA)) {
@@ -207,7 +208,7 @@ public final class TopologyPersistence {
             }
         }
         for (Bound each : recovered.bindings()) {
-            Binding binding = BindingFactory.restore(each, host.filters());
+            Binding binding = BindingFactory.compile(each.toSpec(), host.filters(), null);
             if (table.bind(binding) instanceof RoutingTableUpdateResult.Applied<QueueProxy> applied) {
                 table = applied.table();
                 bindings++;

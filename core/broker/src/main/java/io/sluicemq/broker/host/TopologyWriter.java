@@ -551,7 +551,7 @@ public final class TopologyWriter {
         boolean owned = options.exclusive() || options.deletedWithConnection();
         boolean durable = options.durable() && !owned;
         if (durable && !chargeReserve(session, () -> TopologyRecord.QueueDeclared
-                .of(host.name(), 0, spec, session.principal().id(), ownership).encode(), response)) {
+                .of(host.name(), 0, spec, session.principal().id(), ownership, "", false).encode(), response)) {
             return;
         }
         boolean counted = spec.kind().has(QueueKind.Rule.QUEUE_QUOTA);
@@ -660,15 +660,9 @@ public final class TopologyWriter {
     }
 
     TopologyRecord declared(QueueProxy proxy) {
-        QueueSpec spec =
-                proxy.queue().holder().nameOf(Holder.Kind.APPLICATION) instanceof String name && !name.isEmpty()
-                        ? proxy.spec().with(RecoveredQueue.APPLICATION, name)
-                        : proxy.spec();
-        if (host.slowConsumerSettings().subscriptions().isDistrusted(proxy)) {
-            spec = spec.with(RecoveredQueue.READER_ONLY, true);
-        }
-        return TopologyRecord.QueueDeclared.of(host.name(), proxy.queue().id(), spec, proxy.declaredBy(),
-                proxy.ownership());
+        String application = Objects.requireNonNullElse(proxy.queue().holder().nameOf(Holder.Kind.APPLICATION), "");
+        return TopologyRecord.QueueDeclared.of(host.name(), proxy.queue().id(), proxy.spec(), proxy.declaredBy(),
+                proxy.ownership(), application, host.slowConsumerSettings().subscriptions().isDistrusted(proxy));
     }
 
     private Queue newQueue(LoopContext context, QueueSpec spec, QueueOptions options, long id, boolean durable,
@@ -690,14 +684,13 @@ public final class TopologyWriter {
         return context;
     }
 
-    QueueProxy recreate(RecoveredQueue recorded) {
-        RecoveredQueue each = recorded.asDeclared();
+    QueueProxy recreate(RecoveredQueue each) {
         LoopContext context = nextContext(each.spec());
         RouteFilter filter = host.extensions().stream().map(extension -> extension.filterOf(each.spec()))
                 .filter(Objects::nonNull).findFirst().orElse(null);
         QueueOptions options = each.optionsWith(host.filters(), filter);
         Queue queue = newQueue(context, each.spec(), options, each.id(), each.spec().durable(), null,
-                budget.recoveredHolder(each.declaredBy(), recorded.application()));
+                budget.recoveredHolder(each.declaredBy(), each.application()));
         return new QueueProxy(queue, context, each.declaredBy(), each.ownership());
     }
 

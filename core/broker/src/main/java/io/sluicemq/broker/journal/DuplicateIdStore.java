@@ -71,7 +71,7 @@ public final class DuplicateIdStore {
 
     /** Adds a recovered ID, unless it is null. */
     public void restore(@Nullable DuplicateId id) {
-        if (id != null && id.hasVirtualHost()) {
+        if (id != null) {
             if (!hosts.containsKey(id.virtualHostHash())) {
                 onUnknownHost.accept(id.virtualHostHash());
             }

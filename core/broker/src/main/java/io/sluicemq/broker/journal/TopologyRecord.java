@@ -21,24 +21,23 @@ import org.jspecify.annotations.Nullable;
  * <pre>
  *  payload  = kind(u8) ...
  *
- *  1 QueueDeclared     id(i64) flags(u8; 1 durable, 2 exclusive, 4 autoDelete, 8 declaredBy, 112 ownership)
- *                      host(text) name(text) [declaredBy(text)] arguments
+ *  1 QueueDeclared     id(i64) flags(u8; 1 durable, 2 exclusive, 4 autoDelete, 8 declaredBy, 48 ownership,
+ *                      64 application, 128 readerOnly) host(text) name(text) [declaredBy(text)] [application(text)]
+ *                      arguments
  *  2 QueueDeleted      id(i64)
  *  3 ExchangeDeclared  flags(u8; 1 durable, 2 autoDelete, 4 internal) host(text) name(text) type(text) arguments
  *  4 ExchangeDeleted   host(text) name(text)
  *  5 Bound             flags(u8; 1 toExchange) host(text) source(text) destination(text) routingKey(text) arguments
  *  6 Unbound           the same
  *  7 AddressDeclared   types(u8; 1 anycast, 2 multicast; 0 deletes the declaration) host(text) name(text)
+ *  8 QueueTtlChanged   id(i64) ttlMillis(i64)
  *  9 QueuePaused       id(i64) paused(u8)
- * 10 and 11 are reserved
- * 12 HostPlaced        host(text) state(u8; 0 none, 1 active, 2 frozen, 3 partial) [epoch(i64) move(i64)] secret(2 i64)
- * 13 QueueImported     id(i64) originalId(i64)
- * 13 QueueTtlChanged   ~id(i64) ttlMillis(i64); earlier builds of record version 3 skip it, as no queue has such an ID
+ * 10 HostPlaced        host(text) state(u8; 0 none, 1 active, 2 frozen, 3 partial) [epoch(i64) move(i64)] secret(2 i64)
+ * 11 QueueImported     id(i64) originalId(i64)
  *
  *  With the flag 8, records 3, 5 and 7 end with declaredBy(text), the user to whom their memory is charged.
  *
- *  ownership  16 ordinary, 32 internal, 48 queue of an address, 64 subscription of declaredBy; 0 only for a queue
- *             that a journal repair has created, which is ordinary
+ *  ownership  0 ordinary, 16 internal, 32 queue of an address, 48 subscription of declaredBy
  *  text       bytes(varint) UTF-8
  *  arguments  the map of {@link ArgumentCodec}
  * </pre>
@@ -51,12 +50,19 @@ public sealed interface TopologyRecord {
     int DECLARED_BY = 8;
 
     /** The flag bits that hold a queue's {@link Ownership}. A temporary queue is never journaled. */
-    int OWNERSHIP = 112;
+    int OWNERSHIP = 48;
 
-    /** The prefix of the queues that a journal repair creates. */
-    String LOST_AND_FOUND = "lost+found.";
+    /** Flag: the declaration of a queue includes the name of the application. */
+    int APPLICATION = 64;
 
-    /** @param declaredBy the declaring user, or null if there is none */
+    /** Flag: see {@link QueueDeclared#readerOnly}. */
+    int READER_ONLY = 128;
+
+    /**
+     * @param declaredBy the declaring user, or null if there is none
+     * @param application the declaring application, or an empty string if there is none
+     * @param readerOnly whether the queue is a subscription whose user may not stop its producers
+     */
     record QueueDeclared(
             String host,
             long id,
@@ -66,20 +72,22 @@ public sealed interface TopologyRecord {
             boolean autoDelete,
             @Nullable String declaredBy,
             Map<String, @Nullable Object> arguments,
-            Ownership ownership)
+            Ownership ownership,
+            String application,
+            boolean readerOnly)
             implements TopologyRecord {
 
         /** Creates the record of an ordinary queue. */
         public QueueDeclared(String host, long id, String name, boolean durable, boolean exclusive, boolean autoDelete,
                 @Nullable String declaredBy, Map<String, @Nullable Object> arguments) {
-            this(host, id, name, durable, exclusive, autoDelete, declaredBy, arguments, Ownership.ORDINARY);
+            this(host, id, name, durable, exclusive, autoDelete, declaredBy, arguments, Ownership.ORDINARY, "", false);
         }
 
-        public static QueueDeclared of(
-                String host, long id, QueueSpec spec, @Nullable String declaredBy, Ownership ownership) {
+        public static QueueDeclared of(String host, long id, QueueSpec spec, @Nullable String declaredBy,
+                Ownership ownership, String application, boolean readerOnly) {
             return new QueueDeclared(
                     host, id, spec.name(), spec.durable(), spec.exclusive(), spec.autoDelete(), declaredBy,
-                    spec.arguments(), ownership);
+                    spec.arguments(), ownership, application, readerOnly);
         }
 
         /** Whether the queue was deleted and remains only for its dead letters. Other journaled queues are durable. */
@@ -183,15 +191,19 @@ public sealed interface TopologyRecord {
             case QueueDeclared queue -> {
                 out.octet(1).fixed(queue.id, Long.BYTES);
                 out.octet(flags(queue.durable, queue.exclusive, queue.autoDelete)
-                        | userFlag(queue.declaredBy) | flags(queue.ownership));
+                        | userFlag(queue.declaredBy) | flags(queue.ownership)
+                        | (queue.application.isEmpty() ? 0 : APPLICATION) | (queue.readerOnly ? READER_ONLY : 0));
                 out.text(queue.host).text(queue.name);
                 writeUser(out, queue.declaredBy);
+                if (!queue.application.isEmpty()) {
+                    out.text(queue.application);
+                }
                 ArgumentCodec.write(out, queue.arguments);
             }
             case QueueDeleted queue -> out.octet(2).fixed(queue.id, Long.BYTES);
-            case QueueImported queue -> out.octet(13).fixed(queue.id, Long.BYTES).fixed(queue.originalId, Long.BYTES);
-            case QueueTtlChanged queue -> out.octet(13).fixed(~queue.id, Long.BYTES).fixed(queue.ttlMillis, Long.BYTES);
-            case HostPlaced placed -> writePlacement(out.octet(12).text(placed.host), placed);
+            case QueueImported queue -> out.octet(11).fixed(queue.id, Long.BYTES).fixed(queue.originalId, Long.BYTES);
+            case QueueTtlChanged queue -> out.octet(8).fixed(queue.id, Long.BYTES).fixed(queue.ttlMillis, Long.BYTES);
+            case HostPlaced placed -> writePlacement(out.octet(10).text(placed.host), placed);
             case QueuePaused queue -> out.octet(9).fixed(queue.id, Long.BYTES).octet(queue.paused ? 1 : 0);
             case ExchangeDeclared exchange -> {
                 out.octet(3).octet(flags(exchange.durable, exchange.autoDelete, exchange.internal)
@@ -238,9 +250,9 @@ public sealed interface TopologyRecord {
 
     private static int flags(Ownership ownership) {
         return switch (ownership.kind()) {
-            case ORDINARY -> 16;
-            case INTERNAL -> 32;
-            case SUBSCRIPTION -> ownership.user() == null ? 48 : 64;
+            case ORDINARY -> 0;
+            case INTERNAL -> 16;
+            case SUBSCRIPTION -> ownership.user() == null ? 32 : 48;
             case TEMPORARY -> throw new IllegalArgumentException("a temporary queue cannot be journaled");
         };
     }
@@ -251,12 +263,6 @@ public sealed interface TopologyRecord {
         TopologyRecord record = switch (kind) {
             case 1 -> readQueue(in);
             case 2 -> new QueueDeleted(NumberCodec.readLong(in));
-            case 12 -> readPlacement(in);
-            case 13 -> {
-                long id = NumberCodec.readLong(in);
-                long value = NumberCodec.readLong(in);
-                yield id < 0 ? new QueueTtlChanged(~id, value) : new QueueImported(id, value);
-            }
             case 3 -> readExchange(in);
             case 4 -> {
                 String host = NumberCodec.readText(in);
@@ -270,8 +276,10 @@ public sealed interface TopologyRecord {
                 yield new AddressDeclared(host, NumberCodec.readText(in), (types & 1) != 0, (types & 2) != 0,
                         readUser(in, types));
             }
+            case 8 -> new QueueTtlChanged(NumberCodec.readLong(in), NumberCodec.readLong(in));
             case 9 -> new QueuePaused(NumberCodec.readLong(in), readFlags(in, 1) != 0);
-            case 10, 11 -> throw MalformedRecordException.ofUnreleasedBuild("a shard without a catalog");
+            case 10 -> readPlacement(in);
+            case 11 -> new QueueImported(NumberCodec.readLong(in), NumberCodec.readLong(in));
             default -> throw new MalformedRecordException("unknown topology record kind " + (kind & 0xFF));
         };
         if (in.hasRemaining()) {
@@ -282,26 +290,20 @@ public sealed interface TopologyRecord {
 
     private static QueueDeclared readQueue(ByteBuffer in) throws MalformedRecordException {
         long id = NumberCodec.readLong(in);
-        int flags = readFlags(in, 7 | DECLARED_BY | OWNERSHIP);
+        int flags = NumberCodec.readByte(in);
         String host = NumberCodec.readText(in);
         String name = NumberCodec.readText(in);
         String declaredBy = readUser(in, flags);
+        String application = (flags & APPLICATION) == 0 ? "" : NumberCodec.readText(in);
         Ownership ownership = switch (flags & OWNERSHIP) {
-            case 0 -> {
-                if (!name.startsWith(LOST_AND_FOUND)) {
-                    throw MalformedRecordException.ofOlderVersion("a queue without a recorded owner");
-                }
-                yield Ownership.ORDINARY;
-            }
-            case 16 -> Ownership.ORDINARY;
-            case 32 -> Ownership.INTERNAL;
-            case 48 -> Ownership.ADDRESS_QUEUE;
-            case 64 -> declaredBy == null ? Ownership.ADDRESS_QUEUE : Ownership.subscription(declaredBy);
-            default -> throw new MalformedRecordException("unknown topology record flags " + flags);
+            case 0 -> Ownership.ORDINARY;
+            case 16 -> Ownership.INTERNAL;
+            case 32 -> Ownership.ADDRESS_QUEUE;
+            default -> declaredBy == null ? Ownership.ADDRESS_QUEUE : Ownership.subscription(declaredBy);
         };
         return new QueueDeclared(
                 host, id, name, (flags & 1) != 0, (flags & 2) != 0, (flags & 4) != 0, declaredBy,
-                ArgumentCodec.readMap(in), ownership);
+                ArgumentCodec.readMap(in), ownership, application, (flags & READER_ONLY) != 0);
     }
 
     private static ExchangeDeclared readExchange(ByteBuffer in) throws MalformedRecordException {

@@ -13,7 +13,7 @@ import java.util.List;
  * <pre>
  *  payload  = kind (u8) branch number (i64) ...
  *  kind 1   branch:   state (u8) startedMillis (i64) host (text) xid (text) user (text)
- *                     [direct replies (varint)]
+ *                     direct replies (varint)
  *  kind 2   held:     queue id (i64) count (varint) send* count (varint) acknowledged position (i64)*
  *  kind 3   resolved: queue id (i64) committed (u8) timeMillis (i64)
  *  send     = position (i64) portion, header bytes, body bytes, priority (i32 each) ttlMillis notBeforeMillis (i64 each)
@@ -58,9 +58,7 @@ public sealed interface XaRecord {
             ByteBuffer out = begin(1, branch, 14 + texts.stream().mapToInt(NumberCodec::textBytes).sum());
             out.put((byte) List.of(State.values()).indexOf(state)).putLong(startedMillis);
             texts.forEach(text -> NumberCodec.putText(out, text));
-            if (directReplies > 0) {
-                NumberCodec.putVarint(out, directReplies);
-            }
+            NumberCodec.putVarint(out, directReplies);
             return Arrays.copyOf(out.array(), out.position());
         }
     }
@@ -117,7 +115,7 @@ public sealed interface XaRecord {
         try {
             return new Branch(branch, state, NumberCodec.readLong(in), NumberCodec.readText(in),
                     XaId.parse(NumberCodec.readText(in)), NumberCodec.readText(in),
-                    in.hasRemaining() ? NumberCodec.readVarint(in, Integer.MAX_VALUE) : 0);
+                    NumberCodec.readVarint(in, Integer.MAX_VALUE));
         } catch (IllegalArgumentException e) {
             throw new MalformedRecordException("invalid XID: " + e.getMessage());
         }

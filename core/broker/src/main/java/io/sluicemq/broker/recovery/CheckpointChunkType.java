@@ -17,8 +17,6 @@ package io.sluicemq.broker.recovery;
  */
 public final class CheckpointChunkType {
 
-    /** A queue section of record version 1, which recovery refuses. */
-    static final byte RETIRED_ENTRIES = 2;
     public static final byte TOPOLOGY = 3;
     public static final byte MOVES = 4;
     public static final byte HIGHEST_QUEUE = 5;

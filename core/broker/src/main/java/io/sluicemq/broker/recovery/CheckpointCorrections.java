@@ -1,8 +1,6 @@
 package io.sluicemq.broker.recovery;
 
 import io.sluicemq.api.message.Message;
-import io.sluicemq.api.topology.Ownership;
-import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
 import io.sluicemq.broker.journal.CommitRecord;
 import io.sluicemq.broker.journal.JournalRecordType;
 import io.sluicemq.broker.journal.QueueUpdateRecord;
@@ -69,12 +67,12 @@ final class CheckpointCorrections {
 
     void declareNew(String host, long id, String kind, String reason) {
         newQueues.put(id, reason);
-        declare(host, id, new QueueSpec(TopologyRecord.LOST_AND_FOUND + kind + id, true, false, false, Map.of()), null,
-                Ownership.ORDINARY);
+        declare(new TopologyRecord.QueueDeclared(
+                host, id, "lost+found." + kind + id, true, false, false, null, Map.of()));
     }
 
-    void declare(String host, long id, QueueSpec spec, @Nullable String user, Ownership ownership) {
-        byte[] record = TopologyRecord.QueueDeclared.of(host, id, spec, user, ownership).encode();
+    void declare(TopologyRecord.QueueDeclared queue) {
+        byte[] record = queue.encode();
         chunks.add(chunk(JournalRecordType.TOPOLOGY, record.length).put(record).flip());
     }
 

@@ -128,8 +128,6 @@ public final class JournalReplayer implements JournalReplayVisitor {
                     int type = chunk.get();
                     record(position, type, chunk.slice().order(chunk.order()));
                 }
-                case CheckpointChunkType.RETIRED_ENTRIES ->
-                    throw MalformedRecordException.ofOlderVersion("record version 1");
                 default -> replayerOf(each -> each.chunkType() == chunkType, "checkpoint chunk", chunkType)
                         .replay(chunk, this);
             }
@@ -209,9 +207,7 @@ public final class JournalReplayer implements JournalReplayVisitor {
         referenceChunks(position, payload);
         duplicateIds.restore(MessageRecord.duplicateId(payload));
         TransferSource sequence = MessageRecord.sequence(payload);
-        if (sequence != null && sequence.sourceId() < 0) {
-            throw MalformedRecordException.ofUnreleasedBuild("a shard without a catalog");
-        } else if (sequence != null) {
+        if (sequence != null) {
             extensions.forEach(each -> each.onSequence(sequence));
             updates.removed(sequence.sourceId(), sequence.number());
         }
@@ -407,6 +403,7 @@ public final class JournalReplayer implements JournalReplayVisitor {
             QueueOptions options = QueueOptions.parse(spec, declared.host(), RecoveredQueue.NO_FILTER_YET);
             return new RecoveredQueue(
                     declared.host(), declared.id(), spec, declared.declaredBy(), declared.ownership(),
+                    declared.application(), declared.readerOnly(),
                     storage.apply(spec.kind()).newRecovery(spec, options));
         } catch (QueueOptions.InvalidQueueArgumentException e) {
             throw new MalformedRecordException("queue '" + declared.name() + "' has invalid arguments: " + e.error());

@@ -30,7 +30,7 @@ final class RebuiltLevel {
     /** A message that one of the blocks may have listed. The {@link IndexRebuilder} completes it. */
     static final class Candidate {
         RebuiltLevel level;
-        /** The earliest known position. An earlier release did not carry it from copy to copy. */
+        /** The earliest known position. It is uncertain for a copy whose description is missing or corrupt. */
         long origin;
         boolean originIsCertain;
         boolean committed;

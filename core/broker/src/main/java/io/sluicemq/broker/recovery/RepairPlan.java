@@ -73,8 +73,7 @@ public final class RepairPlan {
         for (RecoveredQueue queue : replayer.queues()) {
             if (orphans.queueIds().remove(queue.id()) && !orphans.copies().isEmpty()) {
                 // The declaration must precede the copies.
-                corrections.declare(queue.host(), queue.id(), queue.recordedSpec(), queue.declaredBy(),
-                        queue.ownership());
+                corrections.declare(queue.declaration());
             }
         }
         orphans.queueIds()
@@ -128,8 +127,7 @@ public final class RepairPlan {
             });
             if (positions.getCount() > 0) {
                 // The declaration must precede the removals.
-                corrections.declare(queue.host(), queue.id(), queue.recordedSpec(), queue.declaredBy(),
-                        queue.ownership());
+                corrections.declare(queue.declaration());
             }
             report(queue, positions);
         }

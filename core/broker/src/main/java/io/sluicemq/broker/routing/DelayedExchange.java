@@ -10,9 +10,6 @@ import java.util.Map;
  * Defines the header and the queues of an {@code x-delayed-message} exchange. Its messages are scheduled in a <i>delay
  * queue</i> and expire when they are due, and dead-lettering then routes them. Those for a full queue wait in an
  * <i>overdue queue</i>. So do those whose copies must wait for a shared limit, which are routed when they leave it.
- *
- * <p>A release that does not know these kinds can become the leader during a rolling upgrade. The arguments have nearly
- * the same effect there, and none of them may delete a message.
  */
 public final class DelayedExchange {
 

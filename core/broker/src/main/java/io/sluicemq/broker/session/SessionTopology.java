@@ -295,7 +295,7 @@ public final class SessionTopology implements TopologyOperations {
         QueueOptions options;
         try {
             options = QueueOptions.parse(queue, host.name(), host.filters());
-            ArgumentValidator.checkDeclaration(queue, existing, host.name());
+            ArgumentValidator.checkDeclaration(queue, host.name());
             host.storageOf(queue.kind()).checkDeclaration(queue, options, host.name());
         } catch (QueueOptions.InvalidQueueArgumentException e) {
             // For an existing queue, the mismatch is a more useful error than the invalid argument.

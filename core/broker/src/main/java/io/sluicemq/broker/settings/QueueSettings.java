@@ -136,9 +136,6 @@ public final class QueueSettings {
             // Broker-J centers its levels on the default priority.
             int offset = JMS_DEFAULT_PRIORITY - declared.maxPriority() / 2;
             result = offset > 0 ? result.with(QueueSpec.PRIORITY_OFFSET, offset) : result;
-        } else if (declared.quorum() && queue.arguments().get("x-max-priority") == null) {
-            // The protocols store a missing priority as 0 or as 4, so these must share a level, as in RabbitMQ 4.2.
-            result = result.with(QueueSpec.PRIORITY_OFFSET, JMS_DEFAULT_PRIORITY);
         }
         if (queue.kind().defaults() == QueueKind.Defaults.NEVER || ownership.is(Ownership.Kind.TEMPORARY)
                 || settings.receivesDeadLetters(queue.name())) {

@@ -170,7 +170,7 @@ class DelayedExchangeTest {
     }
 
     @Test
-    void shouldCreateTheQueueForTheExchangeOfAnEarlierRelease() {
+    void shouldCreateTheQueueOfAnExchangeThatIsRecoveredWithoutOne() {
         VirtualHost host = ((ServerSession) client.client).host();
         var old = new ExchangeSpec("old", "x-delayed-message", true, false, false, Map.of("x-delayed-type", "fanout"));
         host.home().loop().execute(
@@ -576,12 +576,6 @@ class DelayedExchangeTest {
             received.addAll(takeAll("q"));
         }
         assertThat(received).isEqualTo(texts);
-    }
-
-    /** An earlier release, which can lead a cluster during an upgrade, would delete the queue with its messages. */
-    @Test
-    void shouldNotRecordAnExpiryForAnOverdueQueue() {
-        assertThat(DelayedExchange.overdueQueue(DELAY_QUEUE, "q", true).arguments()).doesNotContainKey("x-expires");
     }
 
     @Test

@@ -64,7 +64,7 @@ class EveryKindOfDamageTest {
     private static final int CHECKPOINT_HEADER_BYTES = 64;
 
     /** No broker writes these. After a repair, the only checkpoint is the one with its corrections. */
-    private static final Set<String> NEVER_WRITTEN = Set.of("chunk RETIRED_ENTRIES", "chunk REPAIR");
+    private static final Set<String> NEVER_WRITTEN = Set.of("chunk REPAIR");
 
     /** The broker starts without a repair if one of these is corrupt: descriptions, mirrors, marks and padding too. */
     private static final Set<Integer> DISPENSABLE = Set.of(JournalRecordType.INDEX_BLOCK, JournalRecordType.PAGED,

@@ -9,7 +9,6 @@ import io.sluicemq.api.consumer.Delivery;
 import io.sluicemq.api.consumer.Delivery.Outcome;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.message.MessageFilter;
-import io.sluicemq.api.message.SelectorTooComplexException;
 import io.sluicemq.api.session.BrokerSession;
 import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
 import io.sluicemq.api.topology.TopologyOperations.QueueStatus;
@@ -17,7 +16,6 @@ import io.sluicemq.broker.engine.TestBroker.RecordingCallback;
 import io.sluicemq.broker.engine.TestBroker.TestClient;
 import java.nio.charset.StandardCharsets;
 import java.util.Map;
-import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 
 /** Queues with a selector or no-local filter. */
@@ -135,21 +133,5 @@ class FilteredRoutingTest {
         assertThat(client.publishes(persistent("amq.fanout", "", "b2"))).isZero();
         assertThat(broker.connect(1, "/", "me").publishes(persistent("amq.fanout", "", "a3"))).isZero();
         assertThat(client.depth("a")).isEqualTo(2);
-    }
-
-    @Test
-    void shouldRefuseATooComplexSelectorButRecoverOneThatIsStored() {
-        var setup = new JournaledTestBroker.Setup(1);
-        JournaledTestBroker earlier = JournaledTestBroker.open(setup.withFilters(Beginning::of));
-        earlier.connect(0).declaresDurable("q", Map.of("x-filter", "a"));
-
-        TestClient later = earlier.stopAndReopen(setup.withFilters(text -> {
-            throw new SelectorTooComplexException("too complex", Beginning.of(text));
-        })).connect(0);
-
-        assertThat(Stream.of("a", "b").map(text -> later.publishes(message("", "q", text)))).containsExactly(1, 0);
-        assertThat(
-                later.<QueueStatus>asks(reply -> later.declareDurable("new", Map.of("x-filter", "a"), reply)).error())
-                .isInstanceOf(BrokerError.InvalidArgument.class);
     }
 }

@@ -22,7 +22,6 @@ import io.sluicemq.broker.settings.VirtualHostPolicies;
 import io.sluicemq.broker.settings.compatibility.CompatibilityEntry;
 import io.sluicemq.broker.settings.compatibility.CompatibilityEntry.Kind;
 import io.sluicemq.broker.settings.compatibility.CompatibilityTable;
-import io.sluicemq.broker.settings.options.ArgumentValidator;
 import io.sluicemq.broker.settings.options.QueueOptions;
 import java.util.HashMap;
 import java.util.List;
@@ -121,16 +120,6 @@ class RabbitMqCompatibilityTest {
 
         assertThat(String.join("", limited.texts())).isEqualTo(ofLimited);
         assertThat(String.join("", other.texts())).isEqualTo(ofOther);
-    }
-
-    /** Recovery only parses a stored declaration. */
-    @Test
-    void shouldLoadAndRedeclareAQueueWhoseStoredArgumentsAreNowRefused() throws Exception {
-        QueueSpec stored = queue("q", "quorum", Map.of("x-queue-mode", "lazy", "x-queue-version", "odd"));
-
-        assertThat(QueueOptions.parse(stored, "/").maxPriority()).as("its index has one level").isZero();
-        ArgumentValidator.checkDeclaration(stored, stored, "/");
-        assertThat(ArgumentValidator.QUEUE.check(stored, "/", stored.arguments())).isNotNull();
     }
 
     @Test

@@ -3,6 +3,7 @@ package io.sluicemq.broker.journal;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.sluicemq.api.topology.Ownership;
 import io.sluicemq.api.value.Binary;
 import io.sluicemq.api.value.LongString;
 import io.sluicemq.api.value.Timestamp;
@@ -28,17 +29,22 @@ class TopologyRecordTest {
         return List.of(
                 Arguments.of(
                         new TopologyRecord.QueueDeclared("/", 258, "q", true, false, true, null, TTL),
-                        "01" + "0201000000000000" + "15" + "012f" + "0171"
+                        "01" + "0201000000000000" + "05" + "012f" + "0171"
                                 + "01" + "0d782d6d6573736167652d74746c" + "05" + "60ea0000"),
                 Arguments.of(
                         new TopologyRecord.QueueDeclared("/", -1, "", false, true, false, null, Map.of()),
-                        "01" + "ffffffffffffffff" + "12" + "012f" + "00" + "00"),
+                        "01" + "ffffffffffffffff" + "02" + "012f" + "00" + "00"),
                 Arguments.of(
                         new TopologyRecord.QueueDeclared("/", 258, "q", true, false, false, "ann", Map.of()),
-                        "01" + "0201000000000000" + "19" + "012f" + "0171" + "03616e6e" + "00"),
+                        "01" + "0201000000000000" + "09" + "012f" + "0171" + "03616e6e" + "00"),
+                Arguments.of(
+                        new TopologyRecord.QueueDeclared("/", 258, "q", true, false, false, "ann", Map.of(),
+                                Ownership.subscription("ann"), "app", true),
+                        "01" + "0201000000000000" + "f9" + "012f" + "0171" + "03616e6e" + "03617070" + "00"),
+                Arguments.of(new TopologyRecord.QueueImported(258, 5), "0b" + "0201000000000000" + "0500000000000000"),
                 Arguments.of(new TopologyRecord.QueueDeleted(258), "02" + "0201000000000000"),
                 Arguments.of(new TopologyRecord.QueueTtlChanged(258, 5),
-                        "0d" + "fdfeffffffffffff" + "0500000000000000"),
+                        "08" + "0201000000000000" + "0500000000000000"),
                 Arguments.of(
                         new TopologyRecord.ExchangeDeclared("h", "e", "topic", true, false, true, Map.of(), null),
                         "03" + "05" + "0168" + "0165" + "05746f706963" + "00"),

@@ -27,7 +27,8 @@ class RecoveredVirtualHostTest {
     }
 
     private static RecoveredQueue queue(long id) {
-        return new RecoveredQueue("/", id, new QueueSpec("orders", true, false, false, Map.of()), null, null, null);
+        return new RecoveredQueue("/", id, new QueueSpec("orders", true, false, false, Map.of()), null, null, "", false,
+                null);
     }
 
     private static Bound binding(String key) {

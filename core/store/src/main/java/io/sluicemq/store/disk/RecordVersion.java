@@ -5,13 +5,13 @@ package io.sluicemq.store.disk;
  * cannot skip, adds a version.
  */
 public enum RecordVersion {
-    /** The version of the first release. */
-    V3(3);
+    /** The version of release 0.1.0. Lower numbers belong to development builds. */
+    V4(4);
 
-    public static final RecordVersion CURRENT = V3;
+    public static final RecordVersion CURRENT = V4;
 
     /** A build reads and writes every version from this one to {@link #CURRENT}. */
-    public static final RecordVersion OLDEST = V3;
+    public static final RecordVersion OLDEST = V4;
 
     private final int number;
 

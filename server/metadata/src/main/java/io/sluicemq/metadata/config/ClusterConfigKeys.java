@@ -140,7 +140,7 @@ public final class ClusterConfigKeys {
             "Highest journal record version that this node accepts. Set it before an upgrade to keep a"
                     + " downgrade possible. Defaults to the newest that this release reads.")
             .between(RecordVersion.OLDEST.number(), RecordVersion.CURRENT.number())
-            .example("3");
+            .example("4");
 
     static final ConfigSection CLUSTER = new ConfigSection(
             "cluster",

@@ -1,6 +1,5 @@
 package io.sluicemq.metadata.config;
 
-import io.sluicemq.api.link.LinkConsumerSpec;
 import io.sluicemq.api.link.LinkPolicy;
 import io.sluicemq.api.link.LinkUrl;
 import io.sluicemq.base.option.ConfigEntry;
@@ -30,10 +29,7 @@ final class LinkConfigKeys {
 
     static final Option<String> NAME = Option.of(
             "name",
-            NameOptionType.NAME.where(
-                    "a name that does not start with " + LinkConsumerSpec.SHARD_PREFIX + " or "
-                            + LinkConsumerSpec.COPY_PREFIX,
-                    name -> !LinkConsumerSpec.isReserved(name)),
+            NameOptionType.NAME,
             "Name of the entry, unique across `bridges` and `federations`.")
             .required().example("site-b");
 

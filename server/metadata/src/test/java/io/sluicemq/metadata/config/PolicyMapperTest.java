@@ -42,11 +42,10 @@ class PolicyMapperTest {
     }
 
     @Test
-    void shouldLoadAStoredPolicyThatIsNowRefused() {
-        for (PolicyDefinition stored : List.of(policy(true, "queue-mode", "lazy"), policy(false, "queue-version", "x"),
+    void shouldAlsoValidateKeysAndValuesWithoutEffect() {
+        for (PolicyDefinition policy : List.of(policy(true, "queue-mode", "lazy"), policy(false, "queue-version", "x"),
                 policy(false, "delayed-retry-min", false))) {
-            assertThatThrownBy(() -> PolicyMapper.map(stored)).isInstanceOf(IllegalArgumentException.class);
-            assertThat(PolicyMapper.mapStored(stored).arguments()).isEmpty();
+            assertThatThrownBy(() -> PolicyMapper.map(policy)).isInstanceOf(IllegalArgumentException.class);
         }
     }
 

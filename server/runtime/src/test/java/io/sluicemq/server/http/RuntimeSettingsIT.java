@@ -9,11 +9,9 @@ import com.rabbitmq.client.Channel;
 import com.rabbitmq.client.ConnectionFactory;
 import com.rabbitmq.client.MessageProperties;
 import io.sluicemq.api.admin.Counter;
-import io.sluicemq.api.admin.VirtualHostMetadata;
 import io.sluicemq.api.users.PermissionPatterns;
 import io.sluicemq.api.users.UserChange;
 import io.sluicemq.datadir.DataDirectoryBackup;
-import io.sluicemq.metadata.config.stored.StoredSettings;
 import io.sluicemq.server.InternalBroker;
 import io.sluicemq.server.StartupException;
 import java.io.IOException;
@@ -146,15 +144,6 @@ class RuntimeSettingsIT {
         assertThat(http.post("/api/queues/%2F/paused/resume", "{}").status()).isEqualTo(204);
         restart("copy", "");
         assertThat(connect("/").basicGet("paused", true)).isNotNull();
-    }
-
-    @Test
-    void shouldLoadSettingsWithoutPolicies() {
-        StoredSettings stored = StoredSettings.parse("""
-                {"format": 1, "configuration": {}, "virtual-hosts": {"a": {"description": "", "tags": []}},
-                 "address-settings": {}, "virtual-host-limits": {}}""");
-
-        assertThat(stored.virtualHosts()).containsEntry("a", VirtualHostMetadata.NONE);
     }
 
     private int queueLimit() {

@@ -188,7 +188,7 @@ public final class UpgradeCampaign implements Callable<Integer> {
 
         private Path archive() {
             return Checkout.root().resolve("test/system/src/test/resources/io/sluicemq/crash/cluster")
-                    .resolve(scenario.name().toLowerCase(Locale.ROOT).replace('_', '-') + "-3.zip");
+                    .resolve(scenario.name().toLowerCase(Locale.ROOT).replace('_', '-') + "-4.zip");
         }
 
         private void useCurrentPortsInCatalogs() throws IOException {

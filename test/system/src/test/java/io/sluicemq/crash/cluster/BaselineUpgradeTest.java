@@ -10,7 +10,7 @@ import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
 
-/** Upgrades the directories in which commit a2385a014 has stored every kind of state of {@link UpgradeWorkload}. */
+/** Upgrades the directories in which record version 4 stores every kind of state of {@link UpgradeWorkload}. */
 @Tag("full")
 class BaselineUpgradeTest {
 

@@ -1,6 +1,5 @@
 package io.sluicemq.broker.feature.link;
 
-import io.sluicemq.api.link.LinkConsumerSpec;
 import io.sluicemq.broker.feature.link.queue.RecoveredTransfers;
 import io.sluicemq.broker.journal.JournalRecordType;
 import io.sluicemq.broker.journal.LinkRecord;
@@ -32,9 +31,6 @@ public final class LinkReplayer implements RecordReplayer {
     @Override
     public void replay(ByteBuffer record, JournalReplayer core) throws MalformedRecordException {
         switch (LinkRecord.decode(record)) {
-            // A checkpoint named a negative sequence ID in this way.
-            case LinkRecord.Transfers transfers when transfers.link().startsWith(LinkConsumerSpec.COPY_PREFIX) ->
-                throw MalformedRecordException.ofUnreleasedBuild("a shard without a catalog");
             case LinkRecord.Transfers transfers -> {
                 if (core.messagesOf(transfers.queueId()) instanceof RecoveredMessages messages) {
                     RecoveredTransfers.replay(transfers, messages);

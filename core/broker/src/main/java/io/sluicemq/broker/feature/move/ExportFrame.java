@@ -27,7 +27,7 @@ import java.util.zip.CRC32C;
  * 12 non-durable    queue ID      none
  * </pre>
  *
- * <p>The state belongs to the last pass. The first release sends one pass, and no kind above 8.
+ * <p>The state belongs to the last pass.
  */
 record ExportFrame(byte kind, long key, ByteBuffer payload) {
     static final byte HEADER = 1;

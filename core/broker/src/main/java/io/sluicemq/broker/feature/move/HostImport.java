@@ -260,6 +260,8 @@ public final class HostImport implements VirtualHostStore.Import {
     private void begin(long version, ByteBuffer header) {
         if (version > RecordVersion.CURRENT.number()) {
             throw new IllegalStateException("the export has record version " + version + "; upgrade the target first");
+        } else if (version < RecordVersion.OLDEST.number()) {
+            throw new IllegalStateException("the export has record version " + version + ", which no release reads");
         }
         secret = new UUID(header.getLong(), header.getLong());
         // A queue that is declared again must not get an earlier queue's ID, and with it its duplicate IDs.

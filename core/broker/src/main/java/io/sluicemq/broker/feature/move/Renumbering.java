@@ -61,7 +61,7 @@ final class Renumbering {
             case TopologyRecord.QueueDeclared queue -> List.of(
                     new TopologyRecord.QueueDeclared(queue.host(), id(queue.id()), queue.name(), queue.durable(),
                             queue.exclusive(), queue.autoDelete(), queue.declaredBy(), queue.arguments(),
-                            queue.ownership()),
+                            queue.ownership(), queue.application(), queue.readerOnly()),
                     new TopologyRecord.QueueImported(id(queue.id()), queue.id()));
             case TopologyRecord.QueueImported queue ->
                 List.of(new TopologyRecord.QueueImported(id(queue.id()), queue.originalId()));

@@ -30,9 +30,6 @@ public final class RecoveredBlocks {
         boolean affects(long lowest, long highest);
 
         void onLoaded(int level, List<IndexEntry> entries);
-
-        /** Receives the entries that replace a corrupt block. They may lack sequence numbers. */
-        void onRebuilt(int level, IndexBlock block, List<IndexEntry> entries);
     }
 
     /**
@@ -92,7 +89,7 @@ public final class RecoveredBlocks {
         for (IndexBlock block : blocks) {
             boolean unchanged;
             if (rebuilt.remove(block.position()) instanceof List<IndexEntry> entries) {
-                replay.onRebuilt(level, block, entries);
+                replay.onLoaded(level, entries);
                 unchanged = false;
             } else if (block.isDirectory()) {
                 List<IndexBlock> before = read(block).blocks();

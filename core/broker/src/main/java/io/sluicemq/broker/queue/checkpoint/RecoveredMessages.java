@@ -362,30 +362,7 @@ public class RecoveredMessages {
                     return at != MISSING && (!queueDeleted || needed.contains(at));
                 }).toList(), checkpoint);
             }
-
-            @Override
-            public void onRebuilt(int level, IndexBlock block, List<IndexEntry> entries) {
-                boolean hasOffsets = entries.stream().allMatch(each -> each.sequence() != ScheduledMessage.UNNUMBERED);
-                onLoaded(level,
-                        level == IndexSection.SCHEDULED || hasOffsets ? entries : number(entries, block, open(level)));
-            }
         }, live);
-    }
-
-    /** Numbers the entries that the repair of an earlier release has left unnumbered. */
-    private static List<IndexEntry> number(List<IndexEntry> entries, IndexBlock block, PagedIndex index) {
-        List<IndexEntry> numbered = new ArrayList<>();
-        long sequence = block.firstSequence();
-        for (IndexEntry each : entries) {
-            while (index.contains(sequence)) {
-                sequence++;
-            }
-            sequence = sequence > block.lastSequence() ? Math.max(sequence, index.nextSequence()) : sequence;
-            numbered.add(
-                    new IndexEntry(sequence++, each.location(), each.portion(), each.headerBytes(), each.bodyBytes(),
-                            each.expiresAtMillis()));
-        }
-        return numbered;
     }
 
     /** Returns the index blocks that are missing or corrupt, and treats them as empty from now on. */

@@ -16,7 +16,6 @@ import org.jspecify.annotations.Nullable;
 @LoopOwned
 public final class QueueExpiryTimer {
 
-    /** This is no argument of the queue, because an earlier release would then delete it with its messages. */
     private static final long OVERDUE_IDLE_MILLIS = 60_000;
 
     private final QueueState queue;

@@ -7,7 +7,6 @@ import io.sluicemq.broker.settings.compatibility.CompatibilityEntry.Kind;
 import io.sluicemq.broker.settings.compatibility.CompatibilityEntry.Target;
 import io.sluicemq.broker.settings.compatibility.CompatibilityTable;
 import io.sluicemq.broker.settings.options.QueueOptions.InvalidQueueArgumentException;
-import java.util.HashMap;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
@@ -47,22 +46,12 @@ public enum ArgumentValidator {
         return check(Target.ofQueueType(queue.type()), queue.name(), virtualHost, arguments);
     }
 
-    /**
-     * Checks the declaration of a queue, with the aliases of Qpid translated.
-     *
-     * @param existing the queue with that name, or null. Its arguments may be repeated even if an earlier release
-     *     accepted them and this one does not, so that its applications still start.
-     */
-    public static void checkDeclaration(QueueSpec queue, @Nullable QueueSpec existing, String virtualHost)
-            throws InvalidQueueArgumentException {
+    /** Checks the declaration of a queue, with the aliases of Qpid translated. */
+    public static void checkDeclaration(QueueSpec queue, String virtualHost) throws InvalidQueueArgumentException {
         if (queue.arguments().isEmpty()) {
             return;
         }
-        Map<String, @Nullable Object> arguments =
-                new HashMap<>(QueueOptions.standardArguments(queue, virtualHost).values());
-        if (existing != null) {
-            existing.arguments().forEach(arguments::remove);
-        }
+        Map<String, @Nullable Object> arguments = QueueOptions.standardArguments(queue, virtualHost).values();
         if (QUEUE.check(queue, virtualHost, arguments) instanceof BrokerError error) {
             throw new InvalidQueueArgumentException(error);
         }
@@ -105,7 +94,7 @@ public enum ArgumentValidator {
     }
 
     /** Qpid JMS sends an empty selector when there is none. */
-    public static boolean isEnabled(@Nullable Object value) {
+    private static boolean isEnabled(@Nullable Object value) {
         return value != null
                 && !Boolean.FALSE.equals(value)
                 && !(value instanceof CharSequence text && text.toString().isBlank());

@@ -18,22 +18,18 @@ public final class DelayedRetryArguments {
 
     /**
      * Returns the back-off of a queue. A delayed retry needs a type and a minimum, which may come from different sources,
-     * so neither requires the other. Earlier releases stored these arguments if they were blank or false.
+     * so neither requires the other.
      *
      * @param configured that of the address settings, which applies without a delayed retry
      */
     static RedeliveryBackoff parse(ArgumentReader in, RedeliveryBackoff configured)
             throws InvalidQueueArgumentException {
-        String type = isSet(in, TYPE) ? in.oneOf(TYPE, DISABLED, DISABLED, "all", "failed", "returned") : DISABLED;
-        long min = isSet(in, MIN) ? in.number(MIN, 0, 0, ArgumentReader.MAX_MILLIS) : 0;
-        long max = isSet(in, MAX) ? in.number(MAX, min, 1, ArgumentReader.MAX_MILLIS) : min;
+        String type = in.oneOf(TYPE, DISABLED, DISABLED, "all", "failed", "returned");
+        long min = in.number(MIN, 0, 0, ArgumentReader.MAX_MILLIS);
+        long max = in.number(MAX, min, 1, ArgumentReader.MAX_MILLIS);
         return type.equals(DISABLED) || min == 0
                 ? configured
                 : new RedeliveryBackoff(min, null, max, configured.includesPoison(),
                         RetryType.valueOf(type.toUpperCase(Locale.ROOT)));
-    }
-
-    private static boolean isSet(ArgumentReader in, String name) {
-        return ArgumentValidator.isEnabled(in.values().get(name));
     }
 }

@@ -74,6 +74,9 @@ public record QueueOptions(
     /** The highest distinct priority of a quorum queue without {@code x-max-priority}, as in RabbitMQ 4.3. */
     private static final int QUORUM_MAX_PRIORITY = 31;
 
+    /** The protocols store a missing priority as 0 or as 4, so these must share a level, as in RabbitMQ 4.2. */
+    private static final int QUORUM_PRIORITY_OFFSET = 4;
+
     /** A declared limit that is never reached; unlike {@link #NONE}, it overrides the defaults. */
     private static final long UNLIMITED_DELIVERIES = Long.MAX_VALUE;
 
@@ -250,9 +253,9 @@ public record QueueOptions(
             }
             default -> throw in.invalid("x-queue-type", "unknown queue type '" + type + "'");
         }
-        int priorityOffset = (int) in.number(QueueSpec.PRIORITY_OFFSET, 0, 0, 255);
-        // A quorum queue of an earlier release has no offset, and its stored index has one level.
-        boolean quorumPriorities = type.equals("quorum") && priorityOffset > 0 && !in.has("x-max-priority");
+        boolean quorumPriorities = type.equals("quorum") && !in.has("x-max-priority");
+        int priorityOffset =
+                (int) in.number(QueueSpec.PRIORITY_OFFSET, quorumPriorities ? QUORUM_PRIORITY_OFFSET : 0, 0, 255);
 
         String deadLetterExchange = in.text("x-dead-letter-exchange");
         String deadLetterRoutingKey = in.text("x-dead-letter-routing-key");

@@ -24,15 +24,6 @@ public final class PolicyMapper {
 
     /** Checks a new policy against the table of compatibility. The exception names the policy and its first error. */
     public static AddressPolicy map(PolicyDefinition policy) {
-        return map(policy, false);
-    }
-
-    /** Like {@link #map}, but accepts any value of a key without effect, as earlier releases did. */
-    public static AddressPolicy mapStored(PolicyDefinition policy) {
-        return map(policy, true);
-    }
-
-    private static AddressPolicy map(PolicyDefinition policy, boolean stored) {
         try {
             DeclarationConfigKeys.POLICY_NAME.parseArgument(policy.name());
             DeclarationConfigKeys.APPLY_TO.parseArgument(policy.applyTo());
@@ -40,13 +31,13 @@ public final class PolicyMapper {
                 throw new IllegalArgumentException("the definition is empty");
             }
             ResourceNamePattern pattern = ResourceNamePattern.of(PermissionPatterns.REGEX + policy.pattern());
-            return new AddressPolicy(policy, pattern::matches, arguments(policy, stored));
+            return new AddressPolicy(policy, pattern::matches, arguments(policy));
         } catch (IllegalArgumentException e) {
             throw new IllegalArgumentException(policy + ": " + e.getMessage(), e);
         }
     }
 
-    private static Map<String, Object> arguments(PolicyDefinition policy, boolean stored) {
+    private static Map<String, Object> arguments(PolicyDefinition policy) {
         Map<String, Object> arguments = new HashMap<>();
         policy.definition().forEach((key, value) -> {
             List<CompatibilityEntry> entries = CompatibilityTable.named(Kind.POLICY_KEY, key);
@@ -55,8 +46,6 @@ public final class PolicyMapper {
                             + (entries.isEmpty() ? "" : ". " + entries.getFirst().note())));
             if (value == null) {
                 throw new IllegalArgumentException("the key '" + key + "' has no value");
-            } else if (stored && (entry.unneeded() || isUnsetRetry(key, value))) {
-                return;
             } else if (policy.operator() && CompatibilityTable.named(Kind.OPERATOR_POLICY_KEY, key).isEmpty()) {
                 throw new IllegalArgumentException("an operator policy cannot set '" + key + "'");
             } else if (ArgumentValidator.valueProblem(entry, value) instanceof String reason) {
@@ -66,11 +55,6 @@ public final class PolicyMapper {
             }
         });
         return ImmutableCopy.ofMap(arguments);
-    }
-
-    /** Earlier releases stored a blank or false value of these keys, and treated it as absent. */
-    private static boolean isUnsetRetry(String key, Object value) {
-        return key.startsWith("delayed-retry-") && !ArgumentValidator.isEnabled(value);
     }
 
     /** Returns the length of the text that counts against the limit. */

@@ -160,7 +160,7 @@ public final class SettingOverrides {
         Map<String, List<AddressPolicy>> byHost = Stream.concat(
                 configured.stream(),
                 stored.policies().stream().filter(each -> configured.stream().noneMatch(each::hasNameOf)))
-                .map(PolicyMapper::mapStored)
+                .map(PolicyMapper::map)
                 .collect(Collectors.groupingBy(each -> each.source().virtualHost()));
         return hosts.stream().collect(Collectors.toMap(name -> name, name -> new VirtualHostPolicies(
                 byHost.getOrDefault(name, List.of()),

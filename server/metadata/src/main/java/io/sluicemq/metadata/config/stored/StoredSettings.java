@@ -1,6 +1,5 @@
 package io.sluicemq.metadata.config.stored;
 
-import com.fasterxml.jackson.annotation.JsonInclude;
 import io.sluicemq.api.admin.LinkParameter;
 import io.sluicemq.api.admin.PolicyDefinition;
 import io.sluicemq.api.admin.VirtualHostMetadata;
@@ -22,7 +21,6 @@ import tools.jackson.databind.node.ObjectNode;
  * @param configuration the {@link SharedConfiguration} that the other components override
  * @param addressSettings values by pattern and configuration key
  * @param virtualHostLimits values by virtual host and configuration key
- * @param linkParameters written only if there are any
  */
 public record StoredSettings(
         int format,
@@ -31,11 +29,10 @@ public record StoredSettings(
         Map<String, Map<String, String>> addressSettings,
         Map<String, Map<String, String>> virtualHostLimits,
         List<PolicyDefinition> policies,
-        @JsonInclude(JsonInclude.Include.NON_EMPTY) List<LinkParameter> linkParameters) {
+        List<LinkParameter> linkParameters) {
     public static final String FILE = "settings.json";
 
     static final int FORMAT = 1;
-    private static final String DEFAULT_QUEUE_TYPE = "default-queue-type";
 
     private static final JsonMapper JSON = JsonMapper.builder()
             .propertyNamingStrategy(PropertyNamingStrategies.KEBAB_CASE)
@@ -76,14 +73,6 @@ public record StoredSettings(
                 throw new IllegalArgumentException(
                         "expected format " + FORMAT + ", found '" + json.path("format") + "'");
             }
-            // These fields are optional.
-            json.withArrayProperty("policies");
-            json.withArrayProperty("link-parameters");
-            json.path("virtual-hosts").forEach(host -> {
-                if (host instanceof ObjectNode fields && !fields.has(DEFAULT_QUEUE_TYPE)) {
-                    fields.put(DEFAULT_QUEUE_TYPE, VirtualHostMetadata.CLASSIC);
-                }
-            });
             return JSON.treeToValue(json, StoredSettings.class);
         } catch (JacksonException e) {
             throw new IllegalArgumentException("corrupt settings: " + e.getOriginalMessage(), e);
