@@ -12,32 +12,31 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
-import org.jspecify.annotations.Nullable;
 
 /**
  * One {@code address-settings} entry: limits and dead-letter settings for the addresses that match a pattern.
  * Immutable; each method returns a copy. Values are validated when the setting is applied.
  *
- * <pre>{@code
- * AddressOptions.match("orders.#").maxSizeBytes(10 << 20).fullPolicy(AddressFullPolicy.BLOCK)
- * }</pre>
+ * <p>This class is internal. The embedding API wraps it in {@code AddressConfig}.
  */
 public final class AddressOptions {
 
-    private final String match;
-    private final List<OptionValue<?>> values;
-    /** Null if not set. */
-    private final @Nullable SlowConsumerOptions slowConsumer;
+    @FunctionalInterface
+    private interface Assignment {
+        void apply(ConfigValues entry, ConfigLocation location, List<ConfigProblem> problems);
+    }
 
-    private AddressOptions(String match, List<OptionValue<?>> values, @Nullable SlowConsumerOptions slowConsumer) {
+    private final String match;
+    private final List<Assignment> assignments;
+
+    private AddressOptions(String match, List<Assignment> assignments) {
         this.match = match;
-        this.values = values;
-        this.slowConsumer = slowConsumer;
+        this.assignments = assignments;
     }
 
     /** @param pattern dot-separated words; {@code *} matches one word, {@code #} zero or more */
     public static AddressOptions match(String pattern) {
-        return new AddressOptions(pattern, List.of(new OptionValue<>(AddressConfigKeys.MATCH, pattern)), null);
+        return new AddressOptions(pattern, List.of()).with(AddressConfigKeys.MATCH, pattern);
     }
 
     /** Limits the total message size; with {@link AddressFullPolicy#PAGE}, the size in memory. */
@@ -155,13 +154,29 @@ public final class AddressOptions {
 
     /** Sets the slow-consumer thresholds and policy of matching queues. */
     public AddressOptions slowConsumer(SlowConsumerOptions setting) {
-        return new AddressOptions(match, values, setting);
+        return with(setting::addTo);
+    }
+
+    /** Sets any key of the entry except {@code match}, such as {@code slow-consumer.check-period}, from text. */
+    public AddressOptions set(String key, String value) {
+        return with((entry, location, problems) -> {
+            if (key.equals(AddressConfigKeys.MATCH.key())) {
+                problems.add(ConfigProblem.of(location, key, "match cannot be overridden"));
+            } else {
+                ConfigOverrideParser.setKey(entry, key, value, location, problems);
+            }
+        });
     }
 
     private <T> AddressOptions with(Option<T> option, T value) {
-        List<OptionValue<?>> copy = new ArrayList<>(values);
-        copy.add(new OptionValue<>(option, value));
-        return new AddressOptions(match, List.copyOf(copy), slowConsumer);
+        return with((entry, location, problems) -> new OptionValue<>(option, value)
+                .setIn(entry, option.key() + " of '" + match + "'", location, problems));
+    }
+
+    private AddressOptions with(Assignment assignment) {
+        List<Assignment> copy = new ArrayList<>(assignments);
+        copy.add(assignment);
+        return new AddressOptions(match, List.copyOf(copy));
     }
 
     void addTo(ConfigValues settings, ConfigLocation location, List<ConfigProblem> problems) {
@@ -171,11 +186,6 @@ public final class AddressOptions {
                     AddressConfigKeys.ADDRESS_SETTINGS.key() + " contains '" + match + "' twice"));
         }
         ConfigValues section = settings.add(AddressConfigKeys.ADDRESS_SETTINGS, location);
-        for (OptionValue<?> each : values) {
-            each.setIn(section, each.option().key() + " of '" + match + "'", location, problems);
-        }
-        if (slowConsumer != null) {
-            slowConsumer.addTo(section, location, problems);
-        }
+        assignments.forEach(each -> each.apply(section, location, problems));
     }
 }

@@ -8,10 +8,11 @@ import io.sluicemq.metadata.ReloadableConfig;
 import io.sluicemq.metadata.config.ConfigKeyPath;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.TreeMap;
 
 /**
- * Applies configuration overrides from environment variables and the command line.
+ * Applies configuration overrides from environment variables, the command line and the embedding API.
  *
  * <p>A double underscore separates levels: {@code SLUICEMQ__HTTP__PORT}. This avoids clashes with variables such as
  * {@code SLUICEMQ_PORT}, which Kubernetes sets for a service of that name.
@@ -45,18 +46,30 @@ final class ConfigOverrideParser {
             return;
         }
         String key = assignment.substring(0, equals);
-        try {
-            ConfigKeyPath path = ConfigKeyPath.of(key, location);
+        parse(key, location, problems).ifPresent(path -> {
             if (path.isSecret()) {
                 problems.add(ConfigProblem.of(
                         location, key,
                         key + " is secret and command lines are visible to all local users: set it in"
                                 + " the configuration file or an environment variable"));
-                return;
+            } else {
+                path.set(settings, assignment.substring(equals + 1), problems);
             }
-            path.set(settings, assignment.substring(equals + 1), problems);
+        });
+    }
+
+    /** Sets a key, which is relative to {@code section} and may be secret. */
+    static void setKey(
+            ConfigValues section, String key, String value, ConfigLocation location, List<ConfigProblem> problems) {
+        parse(key, location, problems).ifPresent(path -> path.set(section, value, problems));
+    }
+
+    private static Optional<ConfigKeyPath> parse(String key, ConfigLocation location, List<ConfigProblem> problems) {
+        try {
+            return Optional.of(ConfigKeyPath.of(key, location));
         } catch (InvalidOptionValueException e) {
             problems.add(ConfigProblem.of(location, key, "invalid key '" + key + "': expected " + e.expected()));
+            return Optional.empty();
         }
     }
 

@@ -26,13 +26,8 @@ import java.util.concurrent.CompletableFuture;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A broker running in this JVM. A JVM can run several, each with its own ports and optional data directory.
- *
- * <pre>{@code
- * try (InternalBroker broker = InternalBroker.builder().port(0).start()) {
- *     connectionFactory.setUri(broker.amqpUri());
- * }
- * }</pre>
+ * A broker running in this JVM, with access to the runtime's types, for the project's own tools and tests. It may
+ * change in any release: applications use the package {@code embedded}, which delegates to this class.
  *
  * <p>Methods are synchronous and may be called from any thread except the broker's event loops.
  */

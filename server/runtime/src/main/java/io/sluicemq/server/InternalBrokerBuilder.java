@@ -26,8 +26,8 @@ import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Configures and starts a broker. Builder values override the {@link #config file}; defaults are listed in
- * {@code docs/reference/configuration.md}. Validation happens in {@link #start}. Reusable, but not thread-safe.
+ * Configures and starts an {@link InternalBroker}. Builder values override the {@link #config file}. Validation happens
+ * in {@link #start}. Reusable, but not thread-safe.
  */
 public final class InternalBrokerBuilder {
 
@@ -189,6 +189,11 @@ public final class InternalBrokerBuilder {
     /** Sets a {@code storage} option, such as {@link StorageConfigKeys#SYNC}. */
     public <T> InternalBrokerBuilder storage(Option<T> option, T value) {
         return setIn(StorageConfigKeys.STORAGE, option, value);
+    }
+
+    /** Sets any key, such as {@code limits.heartbeat}, from text. Unlike {@code --set}, it accepts secrets. */
+    public InternalBrokerBuilder set(String key, String value) {
+        return override((settings, problems) -> ConfigOverrideParser.setKey(settings, key, value, location, problems));
     }
 
     /**

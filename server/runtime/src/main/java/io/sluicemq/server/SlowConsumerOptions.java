@@ -15,9 +15,7 @@ import java.util.List;
  * A {@code slow-consumer} section: thresholds and the policy applied when one is exceeded. Immutable; each method
  * returns a copy. Values are validated when the setting is applied.
  *
- * <pre>{@code
- * SlowConsumerOptions.policy(SlowConsumerPolicy.DELETE).messageCount(1_000)
- * }</pre>
+ * <p>This class is internal. The embedding API wraps it in {@code SlowConsumerConfig}.
  */
 public final class SlowConsumerOptions {
 

@@ -1,6 +1,7 @@
 /**
- * Assembles the broker. {@link io.sluicemq.server.InternalBroker} is the embedding API; {@link io.sluicemq.server.StandaloneServer} runs
- * a broker from the command line.
+ * Assembles the broker. {@link io.sluicemq.server.InternalBroker} runs it in this JVM, and
+ * {@link io.sluicemq.server.StandaloneServer} from the command line. This package is internal; the embedding API is in
+ * the package {@code embedded}.
  */
 @NullMarked
 package io.sluicemq.server;

@@ -40,7 +40,7 @@ class TestRulesTest {
     /** The calls that start a broker or create a client. */
     private static final List<String> FIXTURE_CALLS = List.of(
             "InternalBroker.builder()", "new BrokerEngine(", "new Socket(", " Client.create(", "(Client.create(",
-            "new MqttClient(", "new MqttAsyncClient(");
+            "new MqttClient(", "new MqttAsyncClient(", "SluiceMQ.builder()");
     private static final Pattern CLIENT_FACTORY = Pattern.compile("new [\\w.]*ConnectionFactory\\(");
 
     private static final String OLD_FIXTURES = "test/fixtures-outside-harness";

@@ -3,11 +3,10 @@ package io.sluicemq.embedding;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import io.sluicemq.broker.settings.AddressFullPolicy;
-import io.sluicemq.metadata.config.LimitConfigKeys;
-import io.sluicemq.server.AddressOptions;
-import io.sluicemq.server.InternalBroker;
-import io.sluicemq.server.StartupException;
+import io.sluicemq.server.embedded.AddressConfig;
+import io.sluicemq.server.embedded.AddressConfig.FullPolicy;
+import io.sluicemq.server.embedded.SluiceMQ;
+import io.sluicemq.server.embedded.SluiceMQException;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Set;
@@ -24,7 +23,7 @@ class EmbeddedTest {
 
     @Test
     void shouldRunInsideAnApplication() throws Exception {
-        try (InternalBroker broker = InternalBroker.builder().port(0).start()) {
+        try (SluiceMQ broker = SluiceMQ.builder().port(0).start()) {
             Shop shop = new Shop(broker.amqpUri());
             shop.order("two espressos");
             assertThat(shop.next()).isEqualTo("two espressos");
@@ -33,14 +32,14 @@ class EmbeddedTest {
 
     @Test
     void shouldApplyAddressSettings() {
-        InternalBroker broker = InternalBroker.builder()
+        SluiceMQ broker = SluiceMQ.builder()
                 .port(0)
                 .addressSettings(
-                        AddressOptions.match("orders.#").maxSizeBytes(10 << 20).fullPolicy(AddressFullPolicy.BLOCK),
-                        AddressOptions.match("news").maxSizeMessages(1000).fullPolicy(AddressFullPolicy.RING))
+                        AddressConfig.match("orders.#").maxSizeBytes(10 << 20).fullPolicy(FullPolicy.BLOCK),
+                        AddressConfig.match("news").maxSizeMessages(1000).fullPolicy(FullPolicy.RING))
                 .virtualHostLimit("/", 1L << 30, null)
                 .start();
-        broker.addressSettings(List.of(AddressOptions.match("orders.#").maxSizeBytes(20 << 20)));
+        broker.addressSettings(List.of(AddressConfig.match("orders.#").maxSizeBytes(20 << 20)));
 
         assertThat(broker.addressStates()).allSatisfy(state -> assertThat(state.blockedProducers()).isEmpty());
         broker.stop();
@@ -49,14 +48,15 @@ class EmbeddedTest {
 
     @Test
     void shouldApplyOptions() throws Exception {
-        InternalBroker broker = InternalBroker.builder()
+        SluiceMQ broker = SluiceMQ.builder()
                 .port(0)
                 .data(dir.resolve("broker"))
                 .virtualHosts("/", "orders")
                 .user("ann", "a good password")
                 .user("shop", "another one", Set.of("orders"))
-                .limit(LimitConfigKeys.MAX_MESSAGE_SIZE, 1L << 20)
-                .limit(LimitConfigKeys.MESSAGE_MEMORY, 64L << 20)
+                .maxMessageSize(1 << 20)
+                .messageMemory(64 << 20)
+                .set("limits.heartbeat", "30s")
                 .start();
         Shop shop = new Shop(broker.amqpUri("shop", "another one", "orders"));
         shop.order("one tea");
@@ -64,6 +64,6 @@ class EmbeddedTest {
 
         assertThat(dir.resolve("broker/sluicemq.format")).exists();
         assertThatThrownBy(() -> shop.order("another")).isInstanceOf(java.io.IOException.class);
-        assertThatThrownBy(() -> InternalBroker.builder().port(-1).start()).isInstanceOf(StartupException.class);
+        assertThatThrownBy(() -> SluiceMQ.builder().port(-1).start()).isInstanceOf(SluiceMQException.class);
     }
 }

@@ -1,9 +1,9 @@
 package io.sluicemq.junit;
 
-import io.sluicemq.api.users.AdminRole;
-import io.sluicemq.broker.observe.metrics.BrokerCounters;
-import io.sluicemq.server.InternalBroker;
-import io.sluicemq.server.InternalBrokerBuilder;
+import io.sluicemq.server.embedded.BrokerStatistics;
+import io.sluicemq.server.embedded.SluiceMQ;
+import io.sluicemq.server.embedded.SluiceMQBuilder;
+import io.sluicemq.server.embedded.SluiceMQBuilder.Role;
 import java.nio.file.Path;
 import java.util.Locale;
 import java.util.Objects;
@@ -12,10 +12,10 @@ import org.jspecify.annotations.Nullable;
 /** Runs the broker in this JVM. This is the only class of the package that needs Java 25. */
 final class EmbeddedBrokerControl implements BrokerControl {
 
-    final InternalBrokerBuilder builder = InternalBroker.builder().port(0);
-    private volatile @Nullable InternalBroker broker;
+    final SluiceMQBuilder builder = SluiceMQ.builder().port(0);
+    private volatile @Nullable SluiceMQ broker;
 
-    InternalBroker broker() {
+    SluiceMQ broker() {
         return Objects.requireNonNull(broker, "the broker has not started");
     }
 
@@ -28,7 +28,7 @@ final class EmbeddedBrokerControl implements BrokerControl {
             case DATA -> builder.data(Path.of(arguments[0]));
             case VIRTUAL_HOSTS -> builder.virtualHosts(arguments);
             case USER -> builder.user(arguments[0], arguments[1]);
-            case ROLE -> builder.role(arguments[0], AdminRole.valueOf(arguments[1].toUpperCase(Locale.ROOT)));
+            case ROLE -> builder.role(arguments[0], Role.valueOf(arguments[1].toUpperCase(Locale.ROOT)));
             case START -> broker = builder.start();
             case AMQP_URI -> {
                 return arguments.length == 0
@@ -39,7 +39,7 @@ final class EmbeddedBrokerControl implements BrokerControl {
                 return broker().httpUri().orElse("");
             }
             case COUNTERS -> {
-                BrokerCounters all = broker().counters();
+                BrokerStatistics all = broker().counters();
                 return all.connections() + " " + all.queues() + " " + all.consumers() + " " + all.readyMessages() + " "
                         + all.unsettledMessages() + " " + all.published();
             }

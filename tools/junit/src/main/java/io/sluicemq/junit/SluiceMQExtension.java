@@ -40,7 +40,7 @@ import org.junit.jupiter.api.extension.ParameterResolver;
  * system property {@code sluicemq.home} selects a child process that uses the libraries of that installation.
  *
  * <p>Resolves parameters that have the type {@link TestBroker} or the annotation {@link AmqpUri}, and, for an embedded
- * broker, the type {@link io.sluicemq.server.InternalBroker}. Prints the broker's counters to standard error when a test fails.
+ * broker, the type {@link io.sluicemq.server.embedded.SluiceMQ}. Prints the broker's counters to standard error when a test fails.
  * Thread-safe: the broker runs while any test context is active.
  */
 public final class SluiceMQExtension
@@ -52,7 +52,7 @@ public final class SluiceMQExtension
         ParameterResolver {
 
     /** A name, because Java 17 cannot load the class. */
-    private static final String EMBEDDED_TYPE = "io.sluicemq.server.InternalBroker";
+    private static final String EMBEDDED_TYPE = "io.sluicemq.server.embedded.SluiceMQ";
 
     private final Consumer<TestBrokerOptions> options;
     private final Set<String> activeContexts = new HashSet<>();

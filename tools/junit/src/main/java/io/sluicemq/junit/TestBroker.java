@@ -21,10 +21,9 @@ public final class TestBroker {
     }
 
     static TestBroker start(Consumer<TestBrokerOptions> options) {
-        boolean embedded =
-                Runtime.version().feature() >= ChildJvmLauncher.MIN_JAVA && ChildJvmLauncher.installation() == null
-                        && TestBroker.class.getClassLoader().getResource("io/sluicemq/server/InternalBroker.class")
-                                != null;
+        boolean embedded = Runtime.version().feature() >= ChildJvmLauncher.MIN_JAVA
+                && ChildJvmLauncher.installation() == null
+                && TestBroker.class.getClassLoader().getResource("io/sluicemq/server/embedded/SluiceMQ.class") != null;
         BrokerControl control =
                 embedded ? new EmbeddedBrokerControl() : new ChildBrokerControl(ChildJvmLauncher.start());
         try {

@@ -1,11 +1,11 @@
 package io.sluicemq.junit;
 
 import io.sluicemq.junit.BrokerControl.Request;
-import io.sluicemq.server.InternalBrokerBuilder;
+import io.sluicemq.server.embedded.SluiceMQBuilder;
 import java.nio.file.Path;
 import java.util.function.Consumer;
 
-/** The options of a {@link TestBroker}. They mean the same as those of {@link InternalBrokerBuilder}. */
+/** The options of a {@link TestBroker}. They mean the same as those of {@link SluiceMQBuilder}. */
 public final class TestBrokerOptions {
 
     private final BrokerControl control;
@@ -54,7 +54,7 @@ public final class TestBrokerOptions {
      *
      * @throws IllegalStateException if the broker runs in a child process
      */
-    public TestBrokerOptions embedded(Consumer<InternalBrokerBuilder> options) {
+    public TestBrokerOptions embedded(Consumer<SluiceMQBuilder> options) {
         options.accept(TestBroker.requireEmbedded(control).builder);
         return this;
     }

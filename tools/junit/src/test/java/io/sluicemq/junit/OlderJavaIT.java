@@ -62,7 +62,8 @@ class OlderJavaIT {
     void shouldRunTheBrokerAsAChildProcessWithItsOwnLibraries() throws Exception {
         // The broker cannot run on this class path, but the client can.
         List<String> application = CLASS_PATH.stream()
-                .filter(entry -> !entry.matches(".*(/server/target/|/sluicemq-server/|/jetty-server/).*")).toList();
+                .filter(entry -> !entry.matches(".*(/server/runtime/target/|/sluicemq-server/|/jetty-server/).*"))
+                .toList();
         assertThat(application).hasSizeLessThan(CLASS_PATH.size());
 
         assertThat(output(start("WithOptions", JAVA_25, application))).endsWith("succeeded 1, child processes 0");
@@ -77,7 +78,7 @@ class OlderJavaIT {
         ToolProvider.findFirst("jar").orElseThrow().run(System.out, System.err, "cfm",
                 lib.resolve("all.jar").toString(), Files.writeString(home.resolve("manifest"), entries).toString());
         List<String> withoutBroker = CLASS_PATH.stream()
-                .filter(entry -> !entry.matches(".*(/server/target/|/sluicemq-server/).*")).toList();
+                .filter(entry -> !entry.matches(".*(/server/runtime/target/|/sluicemq-server/).*")).toList();
         assertThat(withoutBroker).hasSizeLessThan(CLASS_PATH.size());
 
         assertThat(output(start("WithOptions", JAVA_25, withoutBroker, "-Dsluicemq.home=" + home)))

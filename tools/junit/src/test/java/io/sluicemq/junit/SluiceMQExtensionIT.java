@@ -7,7 +7,7 @@ import static org.junit.platform.engine.discovery.DiscoverySelectors.selectClass
 
 import com.rabbitmq.client.Connection;
 import com.rabbitmq.client.ConnectionFactory;
-import io.sluicemq.server.InternalBroker;
+import io.sluicemq.server.embedded.SluiceMQ;
 import java.io.ByteArrayOutputStream;
 import java.io.PrintStream;
 import java.net.ConnectException;
@@ -68,7 +68,7 @@ class SluiceMQExtensionIT {
         }
 
         assertThat(err.toString(StandardCharsets.UTF_8).lines())
-                .filteredOn(line -> line.contains("BrokerCounters"))
+                .filteredOn(line -> line.contains("BrokerStatistics"))
                 .singleElement()
                 .asString()
                 .startsWith("failing")
@@ -114,7 +114,7 @@ class SluiceMQExtensionIT {
     static class OneForAll {
 
         @Test
-        void first(InternalBroker broker) throws Exception {
+        void first(SluiceMQ broker) throws Exception {
             connect(broker.amqpUri()).close();
             SEEN.add(broker.amqpUri());
         }

@@ -35,7 +35,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 @Tag("full")
-class SluiceMQIT {
+class InternalBrokerIT {
 
     @TempDir
     Path dir;
