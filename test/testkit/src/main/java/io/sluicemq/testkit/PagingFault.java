@@ -28,7 +28,7 @@ public final class PagingFault {
      * @param queues the names of existing queues; none for all existing queues
      */
     public static PagingFault inject(Object broker, String... queues) {
-        Object engine = broker.getClass().getSimpleName().equals("SluiceMQ")
+        Object engine = broker.getClass().getSimpleName().equals("InternalBroker")
                 ? get(get(get(broker, "runtime"), "serving"), "engine")
                 : broker;
         PagingFault fault = new PagingFault();
