@@ -56,6 +56,7 @@ final class ManagementEndpoints {
 
     /** Created on first use. The admin socket and forwarded requests need it even if HTTP is disabled. */
     private volatile @Nullable HttpApi api;
+    private @Nullable MetricsHttpRoutes metricsRoutes;
 
     ManagementEndpoints(BrokerRuntime runtime, ReloadableConfig.LoadedConfig started, int httpConnections) {
         this.httpConnections = httpConnections;
@@ -76,10 +77,8 @@ final class ManagementEndpoints {
     private synchronized HttpApi api(BrokerAdmin operations, LocalServerAdmin server) {
         if (api == null) {
             HttpConfig config = started.config().http();
-            List<HttpRoute> routes = new ArrayList<>(
-                    config.enabled()
-                            ? new MetricsHttpRoutes(operations, server, config.metrics()).routes()
-                            : List.of());
+            metricsRoutes = new MetricsHttpRoutes(operations, server, config.metrics());
+            List<HttpRoute> routes = new ArrayList<>(config.enabled() ? metricsRoutes.routes() : List.of());
             HealthHttpRoutes probes = new HealthHttpRoutes(operations, server, LIVENESS_TIMEOUT);
             routes.addAll(probes.routes());
             routes.addAll(new RabbitMqHealthHttpRoutes(operations, server, probes).routes());
@@ -189,6 +188,14 @@ final class ManagementEndpoints {
     void closeHttp() {
         if (http != null) {
             http.close();
+        }
+    }
+
+    /** Makes the next requests read the broker's current state. The test kit's {@code BrokerBarrier} calls this by name. */
+    synchronized void expireCaches() {
+        if (api != null && metricsRoutes != null) {
+            api.expireSnapshots();
+            metricsRoutes.expireCache();
         }
     }
 }

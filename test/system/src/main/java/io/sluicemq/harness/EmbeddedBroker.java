@@ -2,13 +2,16 @@ package io.sluicemq.harness;
 
 import io.sluicemq.api.admin.AddressView;
 import io.sluicemq.broker.observe.metrics.BrokerCounters;
+import io.sluicemq.metadata.config.LimitConfigKeys;
 import io.sluicemq.metadata.config.StorageConfigKeys;
 import io.sluicemq.server.AddressOptions;
 import io.sluicemq.server.InternalBroker;
 import io.sluicemq.server.InternalBrokerBuilder;
+import io.sluicemq.testkit.BrokerBarrier;
 import io.sluicemq.testkit.FileTrees;
 import io.sluicemq.testkit.FreePorts;
 import io.sluicemq.testkit.PagingFault;
+import io.sluicemq.testkit.TestDeadline;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.net.HttpURLConnection;
@@ -42,9 +45,13 @@ public final class EmbeddedBroker implements BrokerUnderTest {
         }
     }
 
-    /** Starts a broker that allows anonymous logins. */
+    /**
+     * Starts a broker that allows anonymous logins. Its handshake timeout outlasts a test, so it cannot cause a disconnect
+     * that the test expects for another reason.
+     */
     public static EmbeddedBroker start() {
-        return start(builder -> builder.anonymousLogin(true).httpPort(0));
+        return start(builder -> builder.anonymousLogin(true).httpPort(0)
+                .limit(LimitConfigKeys.HANDSHAKE_TIMEOUT, TestDeadline.WHOLE_TEST));
     }
 
     public static EmbeddedBroker start(UnaryOperator<InternalBrokerBuilder> settings) {
@@ -76,6 +83,11 @@ public final class EmbeddedBroker implements BrokerUnderTest {
     /** Returns the embedding API of the running broker. A restart replaces it. */
     public InternalBroker server() {
         return broker;
+    }
+
+    /** Drains the event loops and the journal, and expires the management caches. See {@link BrokerBarrier}. */
+    public void barrier() {
+        BrokerBarrier.await(broker);
     }
 
     public BrokerCounters counters() {

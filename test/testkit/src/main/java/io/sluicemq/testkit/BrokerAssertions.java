@@ -7,6 +7,7 @@ import java.util.concurrent.locks.LockSupport;
 /**
  * Assertions for the queue depths, memory and metrics of a running broker. They always wait, because another event loop
  * may update such a value after the client has its response. What a protocol guarantees to a client is asserted directly.
+ * To show that a value has not changed, read it after a {@link BrokerBarrier}.
  */
 public final class BrokerAssertions {
 

@@ -94,6 +94,7 @@ public final class HttpApi {
     private final HttpRouter shardRouter;
     private final HttpRouter adminSocketRouter;
     private final HttpAuthenticator authenticator;
+    private final BrokerSnapshotCache snapshots;
     private final ManagementShares shares;
     private final Duration timeout;
     private final Supplier<List<String>> virtualHosts;
@@ -121,7 +122,7 @@ public final class HttpApi {
         this.timeout = timeout;
         this.virtualHosts = () -> broker.virtualHosts();
         this.authenticator = new HttpAuthenticator(server, LOGIN_CACHE_TTL, timeout);
-        BrokerSnapshotCache snapshots = new BrokerSnapshotCache(broker);
+        this.snapshots = new BrokerSnapshotCache(broker);
         List<HttpRoute> routes = new ArrayList<>();
         routes.addAll(new BrokerHttpRoutes(broker, snapshots, server).routes());
         routes.addAll(new NodeHttpRoutes(broker, server).routes());
@@ -170,6 +171,11 @@ public final class HttpApi {
         this.shardRouter = new HttpRouter(routes);
         routes.addAll(internalRoutes);
         this.adminSocketRouter = new HttpRouter(routes);
+    }
+
+    /** Discards the snapshots that requests share on a large broker. */
+    public void expireSnapshots() {
+        snapshots.expire();
     }
 
     private HttpRouter router() {

@@ -35,6 +35,11 @@ public final class MetricsHttpRoutes {
                 this::metrics, RouteContent.other("text/plain"), RouteContent.other("application/openmetrics-text")));
     }
 
+    /** Makes the next scrape collect the metrics again. */
+    public void expireCache() {
+        cache.expire();
+    }
+
     private ApiResponse metrics(ApiRequest call) {
         if (!call.isAnonymous()
                 && !server.virtualHostLimits().keySet().stream().allMatch(call::canAccess)) {

@@ -95,4 +95,8 @@ final class MetricsScrapeCache {
         }
         return latest.copy(); // cancelling the copy does not affect other scrapes
     }
+
+    synchronized void expire() {
+        latest = null;
+    }
 }

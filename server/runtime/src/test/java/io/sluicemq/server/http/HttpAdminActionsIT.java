@@ -10,6 +10,7 @@ import com.rabbitmq.client.ConnectionFactory;
 import com.rabbitmq.client.GetResponse;
 import com.rabbitmq.client.ShutdownSignalException;
 import io.sluicemq.server.InternalBroker;
+import io.sluicemq.testkit.BrokerBarrier;
 import io.sluicemq.testkit.TestDeadline;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
@@ -217,7 +218,7 @@ class HttpAdminActionsIT {
         assertThat(properties.getTimestamp().getTime()).isEqualTo(1_700_000_000_000L);
         assertThat(properties.getHeaders()).containsEntry("n", 5).containsEntry("b", true).containsEntry("f", 1.5);
         channel.basicNack(got.getEnvelope().getDeliveryTag(), false, true);
-        assertThat(channel.messageCount("q")).isOne(); // the nack has no response, so HTTP could overtake it
+        BrokerBarrier.await(broker); // the nack has no response, so HTTP could overtake it
 
         JsonNode message = http.post("/api/queues/%2F/q/get",
                 "{\"count\":5,\"ackmode\":\"ack_requeue_false\",\"encoding\":\"auto\"}").json().get(0);

@@ -1,6 +1,7 @@
 package io.sluicemq.server.http;
 
 import io.sluicemq.server.InternalBroker;
+import io.sluicemq.testkit.BrokerBarrier;
 import io.sluicemq.testkit.MetricsAssertions;
 import io.sluicemq.testkit.OpenApiValidator;
 import io.sluicemq.testkit.TestDeadline;
@@ -31,11 +32,13 @@ final class HttpTestClient implements AutoCloseable {
     }
 
     private final HttpClient client = HttpClient.newBuilder().connectTimeout(TestDeadline.DURATION).build();
+    private final InternalBroker broker;
     private final String base;
     private String user = "guest";
     private String password = "guest";
 
     HttpTestClient(InternalBroker broker) {
+        this.broker = broker;
         this.base = broker.httpUri().orElseThrow();
     }
 
@@ -70,7 +73,10 @@ final class HttpTestClient implements AutoCloseable {
 
     /** See {@link MetricsAssertions#awaitMetrics}. */
     PrometheusScrape awaitMetrics(Consumer<PrometheusScrape> assertion) {
-        return PrometheusScrape.of(MetricsAssertions.awaitMetrics(path -> get(path).http().body(),
+        return PrometheusScrape.of(MetricsAssertions.awaitMetrics(path -> {
+            BrokerBarrier.await(broker);
+            return get(path).http().body();
+        },
                 text -> assertion.accept(PrometheusScrape.of(text))));
     }
 

@@ -332,7 +332,8 @@ class JmsFullAddressTest {
                 assertThatThrownBy(() -> producer.send(large)).isInstanceOf(ResourceAllocationException.class);
             }
             // A large body returns its memory in a later task than the one that sends the rejection.
-            InteropFixture.until("the rejected bodies are released", () -> lab.counters().messageBytes() == before);
+            lab.embedded().barrier();
+            assertThat(lab.counters().messageBytes()).isEqualTo(before);
             assertThat(lab.address("orders").usedBytes()).isLessThan(100_000);
         }
         try (EmbeddedBroker broker = EmbeddedBroker.start(builder -> builder.data(data.resolve("data")))) {

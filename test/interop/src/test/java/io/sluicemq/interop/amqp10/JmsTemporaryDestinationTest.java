@@ -79,9 +79,11 @@ class JmsTemporaryDestinationTest {
         TemporaryQueue deleted = session.createTemporaryQueue();
         TemporaryQueue left = session.createTemporaryQueue();
         send(session, left, "m");
-        assertReaches(() -> lab.counters().queues(), before + 2);
+        lab.embedded().barrier();
+        assertThat(lab.counters().queues()).isEqualTo(before + 2);
         deleted.delete();
-        assertReaches(() -> lab.counters().queues(), before + 1);
+        lab.embedded().barrier();
+        assertThat(lab.counters().queues()).isEqualTo(before + 1);
         assertThatThrownBy(() -> send(session, deleted, "m")).isInstanceOf(JMSException.class);
         session.close();
         assertThat(lab.counters().queues()).as("owned by the connection").isEqualTo(before + 1);

@@ -1,6 +1,5 @@
 package io.sluicemq.interop.full;
 
-import static io.sluicemq.testkit.BrokerAssertions.assertReaches;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
@@ -109,8 +108,9 @@ class HeadOfLineBlockingTest {
         drain(connection.createChannel(), full, 0, MESSAGES);
 
         sender.shouldFinish();
-        assertReaches(() -> lab.counters().parkedMessages(), 0);
-        assertReaches(() -> lab.counters().get(Counter.PARKED_BYTES), 0);
+        lab.embedded().barrier();
+        assertThat(lab.counters().parkedMessages()).isEqualTo(0);
+        assertThat(lab.counters().get(Counter.PARKED_BYTES)).isEqualTo(0);
     }
 
     @Test

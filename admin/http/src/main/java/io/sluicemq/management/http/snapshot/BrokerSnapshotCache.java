@@ -78,6 +78,14 @@ public final class BrokerSnapshotCache {
         this.broker = broker;
     }
 
+    /** Discards all cached snapshots. */
+    public void expire() {
+        List.of(definitions, busiest, pressure, addresses, connections, subscriptions, verdict)
+                .forEach(SingleFlightCache::expire);
+        sortEntries.clear();
+        totals.clear();
+    }
+
     private boolean hasManyQueues() {
         return broker.virtualHosts().stream().mapToInt(broker::queueCount).sum() > CACHE_THRESHOLD;
     }

@@ -55,6 +55,11 @@ final class SingleFlightCache<T> {
         return inFlight == null ? load(future, loader) : call.await(inFlight.copy());
     }
 
+    /** Discards the cached value. A load in flight is not affected. */
+    synchronized void expire() {
+        last.clear();
+    }
+
     private T load(CompletableFuture<T> future, Supplier<T> loader) {
         long start = clock.getAsLong();
         try {
