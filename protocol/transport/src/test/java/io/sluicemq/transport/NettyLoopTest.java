@@ -8,6 +8,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.TaskFailureHandler;
 import io.sluicemq.testkit.LogCapture;
+import io.sluicemq.testkit.ShortWait;
 import io.sluicemq.testkit.TestDeadline;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -142,7 +143,8 @@ class NettyLoopTest {
             @Override
             public void run() {
                 slices++;
-                for (long start = System.nanoTime(); System.nanoTime() - start < 3_000_000;) {
+                for (long start = System.nanoTime();
+                        System.nanoTime() - start < MILLISECONDS.toNanos(ShortWait.millis(3));) {
                     Thread.onSpinWait();
                 }
                 if (!slicesBeforePoll.isDone()) {
@@ -195,9 +197,8 @@ class NettyLoopTest {
         on(first, () -> first.schedule(SECONDS.toNanos(3600), () -> {}));
         on(second, () -> true);
 
-        long start = System.nanoTime();
         loops.close();
-        assertThat(System.nanoTime() - start).isLessThan(SECONDS.toNanos(1));
+        assertThat(first.eventLoop().isTerminated()).as("terminated despite a pending timer").isTrue();
         assertThatThrownBy(() -> first.execute(() -> {})).isInstanceOf(RejectedExecutionException.class);
     }
 

@@ -13,6 +13,7 @@ import io.sluicemq.base.LoopTimeScheduler;
 import io.sluicemq.base.TaskFailureHandler;
 import io.sluicemq.base.resource.Holder;
 import io.sluicemq.base.resource.ResourceUsage;
+import io.sluicemq.testkit.ShortWait;
 import io.sluicemq.testkit.TestCertificates;
 import io.sluicemq.testkit.TestDeadline;
 import io.sluicemq.transport.websocket.WebSocketProtocol;
@@ -92,7 +93,7 @@ class SocketTurnsIT {
 
     /** Like MQTT and STOMP, it processes the input of a lost socket. It is slow enough to need several turns. */
     private final class DrainingSession extends StubProtocol.FrameSession {
-        private static final long FRAME_NANOS = 100_000;
+        private static final long FRAME_NANOS = ShortWait.of(Duration.ofNanos(100_000)).toNanos();
 
         private int iterationFrames;
 

@@ -121,7 +121,7 @@ class InternalBrokerIT {
                 .limit(LimitConfigKeys.HANDSHAKE_TIMEOUT, Duration.ofMillis(200))
                 .start();
                 Socket silent = new Socket(InetAddress.getLoopbackAddress(), broker.amqpPort())) {
-            silent.setSoTimeout(TestDeadline.MILLIS);
+            silent.setSoTimeout(TestDeadline.millisBefore(LimitConfigKeys.HANDSHAKE_TIMEOUT.defaultValue()));
 
             assertThat(silent.getInputStream().read()).isEqualTo(-1);
         }

@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import ch.qos.logback.classic.Level;
 import io.sluicemq.metadata.config.format.ConfigException;
 import io.sluicemq.testkit.LogCapture;
+import io.sluicemq.testkit.ShortWait;
 import io.sluicemq.testkit.TestCertificates;
 import java.io.IOException;
 import java.net.Socket;
@@ -136,7 +137,7 @@ class TlsFilesIT {
             byte[] request =
                     "HEAD /health/live HTTP/1.1\r\nHost: 127.0.0.1\r\n\r\n".getBytes(StandardCharsets.US_ASCII);
             byte[] response = new byte[8192];
-            for (long begun = System.nanoTime(); System.nanoTime() - begun < 5_500_000_000L;) {
+            for (long begun = System.nanoTime(); System.nanoTime() - begun < ShortWait.millis(5_500) * 1_000_000L;) {
                 socket.getOutputStream().write(request);
                 assertThat(socket.getInputStream().read(response)).isPositive();
             }

@@ -4,6 +4,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
 
+import io.sluicemq.testkit.ShortWait;
+import io.sluicemq.testkit.TestDeadline;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -53,7 +55,7 @@ class ProcessSandboxTest {
                     "fetch",
                     sandbox.directory(),
                     Map.of("WHY", "no network"),
-                    Duration.ofMinutes(1),
+                    TestDeadline.DURATION,
                     shell("echo \"$WHY\"; exit 3")))
                     .isInstanceOf(BenchmarkTargetException.class)
                     .hasMessage("fetch exited with code 3:\n    no network");
@@ -65,7 +67,8 @@ class ProcessSandboxTest {
         try (ProcessSandbox sandbox = new ProcessSandbox()) {
             Process process = sandbox.start("slow", sandbox.directory(), Map.of(), shell("exec sleep 600"));
 
-            assertThatThrownBy(() -> sandbox.awaitReady("slow", process, Duration.ofMillis(1), () -> false))
+            assertThatThrownBy(
+                    () -> sandbox.awaitReady("slow", process, ShortWait.of(Duration.ofMillis(1)), () -> false))
                     .isInstanceOf(BenchmarkTargetException.class)
                     .hasMessageStartingWith("slow was not ready within");
             assertThatThrownBy(() -> sandbox.run(
@@ -81,7 +84,7 @@ class ProcessSandboxTest {
             Process process = sandbox.start("broken", sandbox.directory(), Map.of(), shell("echo port taken; exit 1"));
 
             assertThatThrownBy(
-                    () -> sandbox.awaitReady("broken", process, Duration.ofMinutes(1), () -> false))
+                    () -> sandbox.awaitReady("broken", process, TestDeadline.DURATION, () -> false))
                     .isInstanceOf(BenchmarkTargetException.class)
                     .hasMessage("broken exited during startup with code 1:\n    port taken");
         }

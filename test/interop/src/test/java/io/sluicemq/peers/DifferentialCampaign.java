@@ -8,6 +8,7 @@ import io.sluicemq.peers.ProgramComparison.Result;
 import io.sluicemq.peers.ProgramComparison.Verdict;
 import io.sluicemq.server.InternalBroker;
 import io.sluicemq.testkit.FileTrees;
+import io.sluicemq.testkit.TestDeadline;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -241,7 +242,7 @@ public final class DifferentialCampaign implements Callable<Integer> {
                 new FutureTask<>(new JmsProgramRun(program, port, name, Duration.ofSeconds(timeoutSeconds))::execute);
         Thread thread = Thread.ofPlatform().daemon().name(name).start(task);
         try {
-            return task.get(4L * timeoutSeconds, TimeUnit.SECONDS);
+            return task.get(Math.max(TestDeadline.SECONDS, 4L * timeoutSeconds), TimeUnit.SECONDS);
         } catch (TimeoutException e) {
             String stack = List.of(thread.getStackTrace()).toString();
             task.cancel(true);

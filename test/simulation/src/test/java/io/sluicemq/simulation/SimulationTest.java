@@ -3,8 +3,8 @@ package io.sluicemq.simulation;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.fail;
 
+import io.sluicemq.testkit.TestDeadline;
 import java.util.SplittableRandom;
-import java.util.concurrent.TimeUnit;
 import java.util.stream.LongStream;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -67,7 +67,7 @@ class SimulationTest {
 
     @Test
     @Tag("extended")
-    @Timeout(value = 1, unit = TimeUnit.HOURS) // the number of seeds grows with test.effort
+    @Timeout(4 * TestDeadline.WORKLOAD_SECONDS) // the number of seeds grows with test.effort
     void shouldPassFurtherSeeds() {
         SimulationSeeds.from(101, 60).forEach(seed -> run(seed, false));
         shouldRespectLimitsAndLoseNoWakeUp(1101);

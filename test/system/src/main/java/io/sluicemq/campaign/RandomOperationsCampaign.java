@@ -116,7 +116,7 @@ public final class RandomOperationsCampaign implements Callable<Integer> {
         }
         stopped.set(true);
         for (Thread thread : threads) {
-            thread.join(TimeUnit.SECONDS.toMillis(60));
+            thread.join(TestDeadline.WHOLE_TEST.toMillis());
             if (thread.isAlive()) {
                 results.fault(thread.getName() + " did not terminate");
                 for (StackTraceElement frame : thread.getStackTrace()) {

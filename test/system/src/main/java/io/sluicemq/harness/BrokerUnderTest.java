@@ -1,5 +1,6 @@
 package io.sluicemq.harness;
 
+import io.sluicemq.testkit.TestDeadline;
 import java.io.IOException;
 import java.net.InetSocketAddress;
 import java.net.Socket;
@@ -8,9 +9,6 @@ import java.net.URI;
 /** The handle through which clients reach a broker, whatever its form. */
 public sealed interface BrokerUnderTest extends AutoCloseable
         permits DeterministicBroker, EmbeddedBroker, BrokerProcess, EmbeddedCluster, ShardedBrokers, ExternalBroker {
-
-    /** How long a socket waits to connect or to read, unless its client sets another timeout. */
-    int SOCKET_TIMEOUT_MILLIS = 20_000;
 
     /** Returns the broker at {@code uri}, or starts an embedded one if it is null or blank. */
     static BrokerUnderTest at(String uri) {
@@ -56,8 +54,8 @@ public sealed interface BrokerUnderTest extends AutoCloseable
             socket.setReceiveBufferSize(receiveBufferBytes);
         }
         socket.setTcpNoDelay(true);
-        socket.setSoTimeout(SOCKET_TIMEOUT_MILLIS);
-        socket.connect(new InetSocketAddress(host(), port()), SOCKET_TIMEOUT_MILLIS);
+        socket.setSoTimeout(TestDeadline.MILLIS);
+        socket.connect(new InetSocketAddress(host(), port()), TestDeadline.MILLIS);
         return socket;
     }
 

@@ -39,7 +39,7 @@ public final class RealClients {
     public static MqttClient paho(BrokerUnderTest broker, String clientId) throws MqttException {
         MqttClient client =
                 new MqttClient("tcp://" + broker.host() + ":" + broker.port(), clientId, new MemoryPersistence());
-        client.setTimeToWait(BrokerUnderTest.SOCKET_TIMEOUT_MILLIS);
+        client.setTimeToWait(TestDeadline.MILLIS);
         MqttConnectionOptions options = new MqttConnectionOptions();
         options.setUserName(broker.user());
         options.setPassword(broker.password().getBytes(UTF_8));

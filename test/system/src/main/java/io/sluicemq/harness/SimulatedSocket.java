@@ -2,6 +2,7 @@ package io.sluicemq.harness;
 
 import io.netty.buffer.Unpooled;
 import io.sluicemq.api.transport.Protocol;
+import io.sluicemq.testkit.TestDeadline;
 import java.io.ByteArrayInputStream;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
@@ -18,7 +19,7 @@ final class SimulatedSocket extends Socket {
     private final List<Protocol> protocols;
     private final ByteArrayOutputStream unsent = new ByteArrayOutputStream();
     private ByteArrayInputStream received = new ByteArrayInputStream(new byte[0]);
-    private int timeoutMillis = BrokerUnderTest.SOCKET_TIMEOUT_MILLIS;
+    private int timeoutMillis = TestDeadline.MILLIS;
 
     /** Null until the first bytes have identified the protocol. */
     private DeterministicBroker.Client client;

@@ -37,7 +37,7 @@ class DurabilityCheckerTest {
     }
 
     private void restart(List<RecoveredMessage> inQueue, List<RecoveredMessage> inOther) {
-        audit(inQueue, inOther, System.nanoTime() + 2 * DurabilityChecker.SETTLED_AFTER_NANOS, false);
+        audit(inQueue, inOther, 2 * DurabilityChecker.SETTLED_AFTER_NANOS + System.nanoTime(), false);
     }
 
     private void audit(List<RecoveredMessage> inQueue, List<RecoveredMessage> inOther, long endedAt, boolean graceful) {

@@ -154,7 +154,7 @@ class FullDiskTest {
         channel.basicConsume(QUEUE, false, inbox);
         List<Long> numbers = new ArrayList<>();
         while (numbers.size() < count) {
-            DeliveryBuffer.Delivery delivery = inbox.next(30_000);
+            DeliveryBuffer.Delivery delivery = inbox.next(TestDeadline.MILLIS);
             assertThat(delivery).as("message %s of %s", numbers.size(), count).isNotNull();
             numbers.add(VerifiableBody.read(delivery.body()));
             channel.basicAck(delivery.tag(), false);

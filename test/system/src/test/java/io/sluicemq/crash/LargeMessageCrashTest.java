@@ -9,6 +9,7 @@ import com.rabbitmq.client.Connection;
 import com.rabbitmq.client.ConnectionFactory;
 import com.rabbitmq.client.SocketConfigurators;
 import io.sluicemq.harness.BrokerProcess;
+import io.sluicemq.testkit.ShortWait;
 import io.sluicemq.testkit.TestDeadline;
 import java.io.IOException;
 import java.io.UncheckedIOException;
@@ -116,7 +117,7 @@ class LargeMessageCrashTest {
                 if (round % 2 == 1) {
                     client.abortAfter(random.nextInt(30_000_000));
                 }
-                DeliveryBuffer.Delivery delivery = inbox.next(5_000);
+                DeliveryBuffer.Delivery delivery = inbox.next(ShortWait.millis(5_000));
                 if (delivery != null) {
                     long number = VerifiableBody.read(delivery.body());
                     assertThat(number).as("the message body is intact").isNotNegative();

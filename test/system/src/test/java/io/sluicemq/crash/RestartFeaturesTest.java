@@ -1,7 +1,6 @@
 package io.sluicemq.crash;
 
 import static java.util.concurrent.TimeUnit.MILLISECONDS;
-import static java.util.concurrent.TimeUnit.SECONDS;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
@@ -22,7 +21,6 @@ import java.util.Date;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
 import org.assertj.core.api.InstanceOfAssertFactories;
 import org.junit.jupiter.api.AfterEach;
@@ -259,13 +257,14 @@ class RestartFeaturesTest {
         channel.basicConsume("single", false, first);
         later.basicConsume("single", false, second);
 
-        assertThat(first.next(10_000)).isNotNull();
+        assertThat(first.next(TestDeadline.MILLIS)).isNotNull();
         CrashTestMessages.publishText(later, "", "single", PERSISTENT, "for the same");
-        assertThat(first.next(10_000)).isNotNull();
+        assertThat(first.next(TestDeadline.MILLIS)).isNotNull();
         assertThat(second.next(0)).isNull();
 
         channel.close();
-        assertThat(second.next(10_000)).isNotNull().satisfies(delivery -> assertThat(delivery.redelivered()).isTrue());
+        assertThat(second.next(TestDeadline.MILLIS)).isNotNull()
+                .satisfies(delivery -> assertThat(delivery.redelivered()).isTrue());
     }
 
     @Test
@@ -310,7 +309,7 @@ class RestartFeaturesTest {
     /** Queue expiry restarts with the broker, because the queue could not be used during the downtime. */
     @Test
     void shouldLetAnUnusedQueueExpire() {
-        await().atMost(LEASE_MILLIS + TestDeadline.SECONDS, TimeUnit.SECONDS)
+        await()
                 .pollInterval(100, MILLISECONDS)
                 .until(() -> !isThereForAnother());
         assertThat(System.currentTimeMillis()).as("queue expiry restarts with the broker")

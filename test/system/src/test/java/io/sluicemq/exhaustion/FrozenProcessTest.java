@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.sluicemq.harness.BrokerProcess;
 import io.sluicemq.harness.RawMqttClient;
+import io.sluicemq.testkit.ShortWait;
 import io.sluicemq.testkit.TestDeadline;
 import java.io.EOFException;
 import java.io.IOException;
@@ -26,7 +27,7 @@ class FrozenProcessTest {
                 RawMqttClient second = connect(broker, "second")) {
             broker.process().jvm().signal("STOP");
             // The delay also lets the timeouts of 7.5 s become due before the pings arrive.
-            assertThat(first.poll(9_000)).isNull();
+            assertThat(first.poll(ShortWait.millis(9_000))).isNull();
             first.write(RawMqttClient.encode(0xC0));
             second.write(RawMqttClient.encode(0xC0));
             broker.process().jvm().signal("CONT");

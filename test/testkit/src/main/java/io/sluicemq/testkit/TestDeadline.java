@@ -25,4 +25,12 @@ public final class TestDeadline {
     public static final Duration WORKLOAD = Duration.ofSeconds(WORKLOAD_SECONDS);
 
     private TestDeadline() {}
+
+    /**
+     * Returns the longest deadline that still tells an event from the effect of one of the broker's own timeouts. Use it
+     * only if the test cannot turn that timeout off, for example to show that a setting replaces its default.
+     */
+    public static int millisBefore(Duration brokerTimeout) {
+        return Math.toIntExact(brokerTimeout.toMillis() * 9 / 10);
+    }
 }

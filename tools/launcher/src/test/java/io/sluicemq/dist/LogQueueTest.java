@@ -4,10 +4,12 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.sluicemq.base.Bound;
 import io.sluicemq.base.LogOrigin;
+import io.sluicemq.testkit.ShortWait;
 import io.sluicemq.testkit.TestDeadline;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 
@@ -77,7 +79,8 @@ class LogQueueTest {
 
     @Test
     void shouldStopWaitingForAStalledDestination() {
-        assertThat(queue.awaitWritten(System.nanoTime() + 1000)).isFalse();
+        assertThat(queue.awaitWritten(System.nanoTime() + TimeUnit.MILLISECONDS.toNanos(ShortWait.millis(1))))
+                .isFalse();
         resume();
     }
 }

@@ -2,6 +2,7 @@ package io.sluicemq.cluster.raft;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.sluicemq.testkit.ShortWait;
 import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.Test;
 
@@ -12,7 +13,7 @@ class FollowerAppenderTest {
         signal.signal();
         signal.signal();
 
-        assertThat(signal.await(1, TimeUnit.NANOSECONDS)).isTrue();
-        assertThat(signal.await(1, TimeUnit.NANOSECONDS)).isFalse();
+        assertThat(signal.await(ShortWait.millis(1), TimeUnit.MILLISECONDS)).isTrue();
+        assertThat(signal.await(ShortWait.millis(1), TimeUnit.MILLISECONDS)).isFalse();
     }
 }

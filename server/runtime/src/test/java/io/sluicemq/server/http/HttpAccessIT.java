@@ -23,6 +23,7 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Set;
+import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Tag;
@@ -255,8 +256,9 @@ class HttpAccessIT {
             OutputStream out = socket.getOutputStream();
             out.write("GET /api/overview HTTP/1.1\r\nHost: 127.0.0.1\r\nX-Slow: ".getBytes(StandardCharsets.US_ASCII));
             long begun = System.nanoTime();
+            int beforeDefault = TestDeadline.millisBefore(HttpConfigKeys.HTTP_REQUEST_TIMEOUT.defaultValue());
             boolean cut = false;
-            while (!cut && System.nanoTime() - begun < Duration.ofSeconds(20).toNanos()) {
+            while (!cut && System.nanoTime() - begun < TimeUnit.MILLISECONDS.toNanos(beforeDefault)) {
                 try {
                     out.write('a');
                     cut = socket.getInputStream().read() < 0;

@@ -3,6 +3,7 @@ package io.sluicemq.interop.amqp10;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.sluicemq.interop.lab.InteropFixture;
+import io.sluicemq.testkit.ShortWait;
 import io.sluicemq.testkit.TestDeadline;
 import java.util.ArrayList;
 import java.util.List;
@@ -22,7 +23,7 @@ import org.apache.qpid.protonj2.client.exceptions.ClientException;
 final class ProtonClient {
 
     /** How long to wait before concluding that no message arrives, in milliseconds. */
-    static final long QUIET_MILLIS = 150;
+    static final long QUIET_MILLIS = ShortWait.millis(150);
 
     private ProtonClient() {}
 

@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.sluicemq.harness.BrokerUnderTest;
 import io.sluicemq.interop.lab.InteropFixture;
+import io.sluicemq.testkit.ShortWait;
 import io.sluicemq.testkit.TestDeadline;
 import jakarta.jms.Connection;
 import jakarta.jms.ConnectionFactory;
@@ -28,7 +29,7 @@ import org.apache.qpid.jms.JmsTopic;
 public final class QpidJmsClient {
 
     /** How long to wait before concluding that no message arrives, in milliseconds. */
-    static final long QUIET_MILLIS = 150;
+    static final long QUIET_MILLIS = ShortWait.millis(150);
 
     private QpidJmsClient() {}
 

@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assertions.catchException;
 import com.rabbitmq.client.Channel;
 import com.rabbitmq.client.MessageProperties;
 import io.sluicemq.server.InternalBroker;
+import io.sluicemq.testkit.ShortWait;
 import io.sluicemq.testkit.TestDeadline;
 import jakarta.jms.JMSException;
 import jakarta.jms.MessageConsumer;
@@ -95,7 +96,8 @@ class LargeTransactedReceiveTest {
                 .createConsumer(session.resolve(new ContractDestination(ContractDestination.Kind.QUEUE, "q", null)));
         int received = 0;
         try {
-            while (consumer.receive(TestDeadline.MILLIS) != null) {
+            // The last receive runs out if the client does not report the end of its consumer.
+            while (consumer.receive(ShortWait.millis(15_000)) != null) {
                 assertThat(++received).isLessThan(COUNT);
             }
         } catch (JMSException e) {

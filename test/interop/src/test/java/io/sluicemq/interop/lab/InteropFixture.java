@@ -147,17 +147,17 @@ public final class InteropFixture {
 
     /** A frame-level client that is not connected to the virtual host yet. */
     public RawAmqp091Client dial() throws IOException {
-        return closing(RawAmqp091Client.dial(broker).readTimeout(TestDeadline.MILLIS));
+        return closing(RawAmqp091Client.dial(broker));
     }
 
     /** A frame-level client in the virtual host. */
     public RawAmqp091Client raw() throws IOException {
-        return closing(RawAmqp091Client.open(broker).readTimeout(TestDeadline.MILLIS));
+        return closing(RawAmqp091Client.open(broker));
     }
 
     /** A frame-level client in the virtual host, with limits of its own. */
     public RawAmqp091Client raw(int channelMax, int frameMax) throws IOException {
-        return closing(RawAmqp091Client.open(broker, channelMax, frameMax).readTimeout(TestDeadline.MILLIS));
+        return closing(RawAmqp091Client.open(broker, channelMax, frameMax));
     }
 
     /** Registers a resource to close after the test. */
@@ -397,7 +397,7 @@ public final class InteropFixture {
                 .untilAsserted(() -> assertThat(counters().parkedMessages()).isEqualTo(messages));
     }
 
-    /** Waits for a condition, with a short timeout. */
+    /** Waits for a condition. */
     public static void until(String description, Callable<Boolean> condition) {
         await(description).pollInterval(Duration.ofMillis(5)).atMost(TestDeadline.DURATION).until(condition);
     }

@@ -40,7 +40,7 @@ class BlockedJmsProducerTest {
     private static final int LIMIT = 50;
     private static final int BODY_BYTES = 1_000;
     /** The client's timeout for a blocked send. */
-    private static final Duration CLIENT_LIMIT = Duration.ofSeconds(60);
+    private static final Duration CLIENT_LIMIT = ShortWait.of(Duration.ofSeconds(60));
 
     private static EmbeddedBroker start(String queue) {
         return EmbeddedBroker.start(builder -> builder

@@ -62,12 +62,13 @@ class LimitsTest {
     @Spec("0-9-1 connection.start")
     void shouldTimeOutTheHandshake() throws Exception {
         try (EmbeddedBroker broker = EmbeddedBroker.start(
-                builder -> builder.limit(LimitConfigKeys.HANDSHAKE_TIMEOUT, Duration.ofMillis(300)))) {
+                builder -> builder.limit(LimitConfigKeys.HANDSHAKE_TIMEOUT, Duration.ofSeconds(2)))) {
             InteropFixture lab = InteropFixture.at(broker);
-            RawAmqp091Client silent = lab.dial();
-            RawAmqp091Client slow = lab.dial();
+            int beforeDefault = TestDeadline.millisBefore(LimitConfigKeys.HANDSHAKE_TIMEOUT.defaultValue());
+            RawAmqp091Client silent = lab.dial().readTimeout(beforeDefault);
+            RawAmqp091Client slow = lab.dial().readTimeout(beforeDefault);
             slow.send(new byte[] {'A', 'M'});
-            RawAmqp091Client stopped = lab.dial();
+            RawAmqp091Client stopped = lab.dial().readTimeout(beforeDefault);
             stopped.authenticate(broker);
             RawAmqp091Client inTime = lab.raw();
             assertThat(silent.readToEnd()).isEmpty();

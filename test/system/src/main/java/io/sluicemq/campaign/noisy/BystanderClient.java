@@ -4,6 +4,7 @@ import com.rabbitmq.client.Channel;
 import com.rabbitmq.client.Connection;
 import com.rabbitmq.client.MessageProperties;
 import io.sluicemq.campaign.noisy.ProtocolDriver.SessionMode;
+import io.sluicemq.testkit.ShortWait;
 import java.io.IOException;
 import java.net.URI;
 import java.net.URLConnection;
@@ -20,7 +21,7 @@ final class BystanderClient {
     private static final int BODY_BYTES = 10;
     private static final int LARGE_BODY_BYTES = 2 << 20;
     private static final int LARGE_PERIOD = 20;
-    private static final int INTERVAL_MILLIS = 50;
+    private static final int INTERVAL_MILLIS = ShortWait.millis(50);
 
     private interface RoundTrip {
         void run(int bodyBytes) throws Exception;

@@ -7,6 +7,7 @@ import com.rabbitmq.client.ConnectionFactory;
 import com.rabbitmq.client.ShutdownSignalException;
 import io.sluicemq.campaign.noisy.ExhaustionPlan.Noise;
 import io.sluicemq.campaign.noisy.WorkloadClients.ClientTask;
+import io.sluicemq.testkit.ShortWait;
 import io.sluicemq.testkit.TestDeadline;
 import java.io.IOException;
 import java.net.InetAddress;
@@ -41,9 +42,9 @@ final class ExhaustionWorkload {
 
     /** How long all kinds overlap. A bystander that they block must reach its limit of one second. */
     private static final Duration HOLD = Duration.ofMillis(1200);
-    private static final Duration BLOCKED = Duration.ofMillis(500);
+    private static final Duration BLOCKED = ShortWait.of(Duration.ofMillis(500));
     /** The broker may admit a flood of connections slowly, once they have used their share. */
-    private static final Duration CONNECTING = Duration.ofSeconds(4);
+    private static final Duration CONNECTING = ShortWait.of(Duration.ofSeconds(4));
     private static final String ABANDONED = "abandoned";
     private static final long DISK_BYTES = 640L << 20;
     private static final int STORM_CLIENTS = 16;

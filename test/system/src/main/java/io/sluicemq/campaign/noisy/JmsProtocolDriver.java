@@ -1,5 +1,6 @@
 package io.sluicemq.campaign.noisy;
 
+import io.sluicemq.testkit.ShortWait;
 import jakarta.jms.BytesMessage;
 import jakarta.jms.CompletionListener;
 import jakarta.jms.Connection;
@@ -28,7 +29,7 @@ final class JmsProtocolDriver implements ProtocolDriver, CompletionListener {
     /** AMQP 1.0 and OpenWire have no unlimited prefetch; this is the maximum of their clients. */
     private static final int MAX_CREDIT = Short.MAX_VALUE;
 
-    private static final int CLOSE_SECONDS = 5;
+    private static final int CLOSE_MILLIS = ShortWait.millis(5_000);
 
     private final ClientProtocol protocol;
     private final Connection connection;
@@ -174,7 +175,7 @@ final class JmsProtocolDriver implements ProtocolDriver, CompletionListener {
     public void close() {
         // No client timeout ends a blocked socket write; it fails when the broker stops.
         CompletableFuture.runAsync(this::closeConnection, Thread.ofPlatform().daemon()::start)
-                .completeOnTimeout(null, CLOSE_SECONDS, TimeUnit.SECONDS)
+                .completeOnTimeout(null, CLOSE_MILLIS, TimeUnit.MILLISECONDS)
                 .join();
     }
 

@@ -149,7 +149,7 @@ final class RandomNoisyWorkload {
     private void receiveWithoutAcknowledging(ProtocolDriver consumer) throws Exception {
         consumer.subscribe(QUEUE);
         while (true) {
-            if (consumer.receive(10 * WorkloadClients.RECEIVE_MILLIS) != null) {
+            if (consumer.receive(WorkloadClients.RECEIVE_MILLIS * 10) != null) {
                 clients.recordProgress();
             } else if (producers.stream().allMatch(Future::isDone)) {
                 return;

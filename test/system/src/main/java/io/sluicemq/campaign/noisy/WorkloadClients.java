@@ -4,6 +4,7 @@ import com.rabbitmq.client.Channel;
 import io.sluicemq.campaign.noisy.ProtocolDriver.ReceivedMessage;
 import io.sluicemq.campaign.noisy.ProtocolDriver.SessionMode;
 import io.sluicemq.harness.BrokerProcess;
+import io.sluicemq.testkit.ShortWait;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.List;
@@ -16,7 +17,7 @@ import java.util.concurrent.Future;
 /** The connections, threads and queues of one workload, with its progress and first failure. Thread-safe. */
 final class WorkloadClients implements AutoCloseable {
 
-    static final int RECEIVE_MILLIS = 20;
+    static final int RECEIVE_MILLIS = ShortWait.millis(20);
 
     interface ClientTask {
         void run() throws Exception;

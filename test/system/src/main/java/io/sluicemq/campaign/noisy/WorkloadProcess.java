@@ -3,6 +3,7 @@ package io.sluicemq.campaign.noisy;
 import ch.qos.logback.classic.Level;
 import ch.qos.logback.classic.Logger;
 import io.sluicemq.testkit.ChildJvm;
+import io.sluicemq.testkit.ShortWait;
 import java.io.IOException;
 import java.security.GeneralSecurityException;
 import java.time.Duration;
@@ -23,7 +24,7 @@ import org.slf4j.LoggerFactory;
 final class WorkloadProcess implements AutoCloseable {
 
     private static final long WORKLOAD_BYTES = 3L * NoisyNeighbourCampaign.HEAP_MEBIBYTES << 20;
-    private static final Duration REPORT_INTERVAL = Duration.ofMillis(500);
+    private static final Duration REPORT_INTERVAL = ShortWait.of(Duration.ofMillis(500));
 
     /** The clients hold many copies of large bodies. */
     private static final String HEAP_OPTION = "-Xmx6g";

@@ -2,6 +2,7 @@ package io.sluicemq.campaign.noisy;
 
 import com.rabbitmq.client.Connection;
 import io.sluicemq.harness.BrokerProcess;
+import io.sluicemq.testkit.ShortWait;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.List;
@@ -24,7 +25,7 @@ record WorkloadRunner(
         Duration maxLatency, Duration standstillTimeout, List<ClientProtocol> protocols, boolean largeMessages,
         BrokerEndpoints endpoints) {
 
-    private static final int CHECK_MILLIS = 100;
+    private static final int CHECK_MILLIS = ShortWait.millis(100);
 
     static final String DEFAULT_HOST = "/";
     private static final String OTHER_HOST = "other";

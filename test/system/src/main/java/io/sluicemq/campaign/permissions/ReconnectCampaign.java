@@ -119,7 +119,7 @@ public final class ReconnectCampaign implements Callable<Integer> {
     private Socket connect(int port, int user, String password) throws IOException {
         Socket socket = new Socket();
         try {
-            socket.connect(new InetSocketAddress(PermissionRound.HOST, port), 10_000);
+            socket.connect(new InetSocketAddress(PermissionRound.HOST, port), ShortWait.millis(10_000));
             socket.setSoTimeout(ShortWait.millis(10_000));
             exchange(socket, "CONNECT\naccept-version:1.2\nlogin:d" + user + "\npasscode:" + password, "CONNECTED");
         } catch (IOException e) {

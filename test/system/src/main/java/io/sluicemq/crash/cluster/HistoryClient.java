@@ -1,5 +1,6 @@
 package io.sluicemq.crash.cluster;
 
+import io.sluicemq.testkit.ShortWait;
 import java.util.List;
 import java.util.Map;
 
@@ -11,7 +12,7 @@ interface HistoryClient {
     List<String> EXCHANGES = List.of(EXCHANGE, "amq.topic");
 
     String ORDERED = "ordered.";
-    int RECEIVE_MILLIS = 200;
+    int RECEIVE_MILLIS = ShortWait.millis(200);
 
     /** Connects a client that publishes with the queue's name as the routing key and consumes from the queue. */
     interface Factory {

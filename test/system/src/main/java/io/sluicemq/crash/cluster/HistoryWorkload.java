@@ -5,6 +5,7 @@ import com.rabbitmq.client.Connection;
 import io.sluicemq.crash.CrashLoadClient;
 import io.sluicemq.crash.VerifiableBody;
 import io.sluicemq.testkit.ClusterHistory;
+import io.sluicemq.testkit.ShortWait;
 import java.io.IOException;
 import java.io.PrintStream;
 import java.nio.file.Files;
@@ -185,7 +186,7 @@ final class HistoryWorkload implements AutoCloseable {
     private void pace(String name, Random random) throws InterruptedException {
         Thread.sleep(random.nextInt(profile.maxPauseMillis()));
         if (!stalled.containsKey(name)) {
-            allResumed.await(10L * profile.maxPauseMillis(), TimeUnit.MILLISECONDS);
+            allResumed.await(ShortWait.millis(10 * profile.maxPauseMillis()), TimeUnit.MILLISECONDS);
         }
     }
 

@@ -2,6 +2,7 @@ package io.sluicemq.crash.cluster;
 
 import io.sluicemq.store.JournalInspector;
 import io.sluicemq.testkit.ClusterHistory;
+import io.sluicemq.testkit.ShortWait;
 import java.io.IOException;
 import java.io.PrintStream;
 import java.io.PrintWriter;
@@ -27,7 +28,7 @@ final class PowerCutRun implements AutoCloseable {
     private static final int DEVICE_MEBIBYTES = 1024;
 
     /** Not every fault stops the broker: the file system may retry it, or it may hit a checkpoint. */
-    private static final Duration EXIT_TIMEOUT = Duration.ofSeconds(1);
+    private static final Duration EXIT_TIMEOUT = ShortWait.of(Duration.ofSeconds(1));
 
     private final ClusterProcesses cluster;
     private final PowerCutWorkload workload;

@@ -9,6 +9,7 @@ import io.sluicemq.crash.CrashLoadClient;
 import io.sluicemq.crash.RotatingBacklog;
 import io.sluicemq.crash.StreamLedger;
 import io.sluicemq.crash.VerifiableBody;
+import io.sluicemq.testkit.ShortWait;
 import io.sluicemq.testkit.TestDeadline;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -36,7 +37,7 @@ final class PowerCutWorkload implements AutoCloseable {
             """;
     private static final String PAGING =
             "address-settings: [{match: paged, max-size-messages: 10, address-full-policy: page}]\n";
-    private static final int PAUSE_MILLIS = 100;
+    private static final int PAUSE_MILLIS = ShortWait.millis(100);
 
     /** A lost message stays lost, whereas one that the previous connection still holds soon returns. */
     private static final int ATTEMPTS_TO_PROVE_LOSS = 20;

@@ -7,6 +7,7 @@ import static org.awaitility.Awaitility.await;
 import io.sluicemq.harness.BrokerProcess;
 import io.sluicemq.hostile.large.GeneratedBody.Checksum;
 import io.sluicemq.testkit.FreePorts;
+import io.sluicemq.testkit.ShortWait;
 import io.sluicemq.testkit.TestDeadline;
 import java.io.File;
 import java.io.IOException;
@@ -32,7 +33,7 @@ final class StreamingScenario implements AutoCloseable {
     }
 
     private static final String QUEUE = "films";
-    private static final Duration QUIET = Duration.ofSeconds(2);
+    private static final Duration QUIET = ShortWait.of(Duration.ofSeconds(2));
     private static final int NODES = 3;
     private static final int PORTS_PER_NODE = 4;
 
