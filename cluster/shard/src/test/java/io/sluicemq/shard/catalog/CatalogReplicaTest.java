@@ -267,26 +267,21 @@ class CatalogReplicaTest {
     }
 
     @Test
-    void shouldReadWhatThePreviousBuildWrites() {
-        String status = new String(CatalogJson.encode(at("a").statuses().get("a")), UTF_8);
+    void shouldStoreOneShardForEachVirtualHost() {
+        assertThat(new String(CatalogJson.encode(Placement.heldBy("b", 7)), UTF_8)).isEqualTo("""
+                {"epoch":7,"shard":"b","pending":false,"move":null,"drain":"NONE","move-failure":""}""");
+    }
+
+    @Test
+    void shouldRefuseAStoredStateThatLacksAField() {
         String stored = at("a").state().text();
-        assertThat(status + stored).contains("\"restarted\":false,", ",\"edits\":[]");
+        assertThat(LocalShard.parse(stored.getBytes(UTF_8)).text()).isEqualTo(stored);
 
-        assertThat(CatalogJson.decode(status.replace("\"restarted\":false,", "").getBytes(UTF_8), ShardStatus.class))
-                .isEqualTo(at("a").statuses().get("a"));
-        assertThat(
-                LocalShard.parse((stored.substring(0, stored.indexOf(",\"edits\":[]")) + "}").getBytes(UTF_8)).text())
-                .isEqualTo(stored);
-
-        String versions = ",\"versions\":{}";
-        Catalog catalog = at("a").state().catalog();
-        for (Record value : List.of(catalog, new CatalogReplica.WriteResult(true, catalog))) {
-            String text = new String(CatalogJson.encode(value), UTF_8);
-            assertThat(text).contains(versions);
-            assertThat(CatalogJson.decode(text.replace(versions, "").getBytes(UTF_8), value.getClass()))
-                    .isEqualTo(value);
+        for (String text : List.of(stored.replace(",\"edits\":[]", ""), stored.replace(",\"versions\":{}", ""),
+                "null")) {
+            assertThatThrownBy(() -> LocalShard.parse(text.getBytes(UTF_8)))
+                    .isInstanceOf(IllegalArgumentException.class).hasMessageContaining("corrupt content");
         }
-        assertThat(LocalShard.parse(stored.replace(versions, "").getBytes(UTF_8)).text()).isEqualTo(stored);
     }
 
     @Test
