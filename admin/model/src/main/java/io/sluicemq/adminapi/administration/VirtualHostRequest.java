@@ -1,10 +1,8 @@
 package io.sluicemq.adminapi.administration;
 
-import io.sluicemq.adminapi.AllowedRange;
 import io.sluicemq.adminapi.JsonTypes;
 import io.sluicemq.adminapi.Omitted;
 import io.sluicemq.adminapi.RabbitMqRequest;
-import java.util.List;
 import org.jspecify.annotations.Nullable;
 import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.node.ObjectNode;
@@ -16,8 +14,8 @@ import tools.jackson.databind.node.ObjectNode;
  * @param tags an array, or a string with commas
  * @param defaultqueuetype another spelling, which some tools use
  * @param metadata the same attributes, as RabbitMQ exports them; those at the top level take precedence
- * @param shards at most one
- * @param tracing must be false, as must the next two
+ * @param shard the shard of a new virtual host; by default, the least loaded one
+ * @param tracing must be false, as must {@code protectedFromDeletion}
  */
 @RabbitMqRequest
 public record VirtualHostRequest(
@@ -25,13 +23,11 @@ public record VirtualHostRequest(
         @JsonTypes({
             "string", "array"}) @Omitted @Nullable JsonNode tags,
         @Omitted @Nullable String defaultQueueType, @Omitted @Nullable String defaultqueuetype,
-        @Omitted @Nullable ObjectNode metadata, @AllowedRange(min = 1) @Omitted @Nullable List<String> shards,
-        @Omitted @Nullable Boolean tracing, @Omitted @Nullable Boolean protectedFromDeletion,
-        @Omitted @Nullable Boolean partitioned) {
+        @Omitted @Nullable ObjectNode metadata, @Omitted @Nullable String shard,
+        @Omitted @Nullable Boolean tracing, @Omitted @Nullable Boolean protectedFromDeletion) {
 
     /** @param shard null for the least loaded one */
     public static VirtualHostRequest onShard(@Nullable String shard) {
-        return new VirtualHostRequest(
-                null, null, null, null, null, null, shard == null ? null : List.of(shard), null, null, null);
+        return new VirtualHostRequest(null, null, null, null, null, null, shard, null, null);
     }
 }

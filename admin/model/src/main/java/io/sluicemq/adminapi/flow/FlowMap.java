@@ -30,7 +30,7 @@ public record FlowMap(
         FlowOmissions omitted, FlowRest rest,
         @Merge(Merge.Rule.MISSING) @Omitted @Nullable List<MissingShard> partial) {
 
-    @Merge(Merge.Rule.SUM)
+    @Merge(Merge.Rule.FIRST)
     public record FlowQueue(
             @Merge(Merge.Rule.KEY) String name, @Merge(Merge.Rule.KEY) String vhost, @Nullable String subscription,
             String state, boolean paused, long consumers, long messages, long messagesReady,
@@ -38,7 +38,7 @@ public record FlowMap(
             List<String> problems, ObjectNode arguments, LimitsInfo limits, MessageStats messageStats) {}
 
     /** An exchange, which has a type, or a topic. */
-    @Merge(Merge.Rule.SUM)
+    @Merge(Merge.Rule.FIRST)
     public record FlowAddress(
             @Merge(Merge.Rule.KEY) String name, @Merge(Merge.Rule.KEY) String vhost, @Nullable LimitsInfo limits,
             long usedBytes, long usedMessages, long waitingProducers, @Omitted @Nullable String type) {}
@@ -46,7 +46,8 @@ public record FlowMap(
     /** The route from an exchange has the number of its bindings, and the first of their keys. */
     public record FlowRoute(
             String vhost, String source, String sourceType, String destination, String destinationType,
-            @Merge(Merge.Rule.MAX) @Omitted @Nullable Integer bindings, @Omitted @Nullable List<String> routingKeys) {}
+            @Merge(Merge.Rule.FIRST) @Omitted @Nullable Integer bindings,
+            @Omitted @Nullable List<String> routingKeys) {}
 
     public record FlowProducer(
             String connection, String client, String user, String protocol, String product, String producer,

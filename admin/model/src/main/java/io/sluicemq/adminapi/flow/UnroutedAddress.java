@@ -3,6 +3,7 @@ package io.sluicemq.adminapi.flow;
 import io.sluicemq.adminapi.Merge;
 
 /** An address at which persistent messages have reached no queue. {@code lastAt} is in epoch milliseconds. */
+@Merge(Merge.Rule.FIRST)
 public record UnroutedAddress(
         @Merge(Merge.Rule.KEY) String vhost, @Merge(Merge.Rule.KEY) String kind, @Merge(Merge.Rule.KEY) String address,
-        @Merge(Merge.Rule.SUM) long messages, @Merge(Merge.Rule.MAX) long lastAt) {}
+        long messages, long lastAt) {}

@@ -1,18 +1,17 @@
 package io.sluicemq.adminapi.message;
 
-import io.sluicemq.adminapi.Merge;
 import io.sluicemq.adminapi.Omitted;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /** The recorded paths of messages; see {@link io.sluicemq.api.admin.MessageTrace}. Times are epoch milliseconds. */
 public record TraceReport(
-        @Merge(Merge.Rule.SUM) long omitted, @Merge(Merge.Rule.MAX) long recordedSince, List<String> incomplete,
-        @Merge(Merge.Rule.PER_SHARD) List<TracedMessage> traces) {
+        long omitted, long recordedSince, List<String> incomplete,
+        List<TracedMessage> traces) {
 
     public record TracedMessage(
             @Nullable String messageId, @Nullable String correlationId, @Nullable String traceId, long at,
-            boolean complete, List<TracedState> queues, List<TracedEvent> events, @Omitted @Nullable String shard) {}
+            boolean complete, List<TracedState> queues, List<TracedEvent> events) {}
 
     public record TracedState(String queue, String state) {}
 

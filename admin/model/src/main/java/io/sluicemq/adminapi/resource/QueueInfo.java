@@ -1,6 +1,5 @@
 package io.sluicemq.adminapi.resource;
 
-import io.sluicemq.adminapi.Merge;
 import io.sluicemq.adminapi.Omitted;
 import java.util.List;
 import java.util.Map;
@@ -8,15 +7,14 @@ import org.jspecify.annotations.Nullable;
 import tools.jackson.databind.node.ObjectNode;
 
 /**
- * A queue with its statistics; see {@link io.sluicemq.api.admin.QueueView}. Lists omit {@code topics},
- * {@code consumerDetails} and {@code shards}.
+ * A queue with its statistics; see {@link io.sluicemq.api.admin.QueueView}. Lists omit {@code topics} and
+ * {@code consumerDetails}.
  *
  * @param stream null unless the queue is a stream
  * @param owner the connection of an exclusive queue
  * @param memory the bytes of the messages in memory
  * @param removedMessages by the reason for their removal
  */
-@Merge(Merge.Rule.SUM)
 public record QueueInfo(
         String name, String vhost, String type, @Nullable StreamOffsets stream, String node, boolean durable,
         boolean autoDelete, boolean exclusive, @Nullable String owner, boolean autoCreated,
@@ -25,15 +23,13 @@ public record QueueInfo(
         long consumers, long messages, long messagesReady, long messagesUnacknowledged, long messagesDelayed,
         long messagesDeferred, long messagesDlx, long messageBytes, long messageBytesReady,
         long messageBytesUnacknowledged, long messagesRam, long memory, long messagesPagedOut,
-        @Merge(Merge.Rule.MAX) @Nullable Long oldestMessageAgeMillis, long usedBytes, long usedMessages,
+        @Nullable Long oldestMessageAgeMillis, long usedBytes, long usedMessages,
         long droppedMessages, long refusedMessages, long waitingProducers, long enqueuedMessages,
-        @Merge(Merge.Rule.SUM) Map<String, Long> removedMessages, LimitsInfo limits, MessageStats messageStats,
+        Map<String, Long> removedMessages, LimitsInfo limits, MessageStats messageStats,
         @Omitted @Nullable List<String> topics,
-        @Merge(Merge.Rule.PER_SHARD) @Omitted @Nullable List<ConsumerInfo> consumerDetails,
-        @Omitted @Nullable String shard,
-        @Merge(Merge.Rule.PARTS) @Omitted @Nullable List<ShardFigures> shards) implements DestinationInfo {
+        @Omitted @Nullable List<ConsumerInfo> consumerDetails,
+        @Omitted @Nullable String shard) implements DestinationInfo {
 
     /** See {@link io.sluicemq.api.admin.StreamView}. */
-    @Merge(Merge.Rule.FIRST)
     public record StreamOffsets(long firstOffset, long nextOffset, long maxLag, long missedMessages) {}
 }

@@ -1,6 +1,5 @@
 package io.sluicemq.adminapi.resource;
 
-import io.sluicemq.adminapi.Merge;
 import io.sluicemq.adminapi.Omitted;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
@@ -10,11 +9,9 @@ import org.jspecify.annotations.Nullable;
  *
  * @param name null if the client has given it none
  */
-@Merge(Merge.Rule.SUM)
 public record SubscriptionStatus(
-        @Nullable String name, String vhost, @Merge(Merge.Rule.KEY) String queue, @Nullable String clientId,
+        @Nullable String name, String vhost, String queue, @Nullable String clientId,
         @Nullable String user, @Nullable String selector, boolean durable, boolean shared, String state, long consumers,
         long messages, long messagesReady, long messagesUnacknowledged, long messageBytes,
-        @Merge(Merge.Rule.MAX) @Nullable Long oldestMessageAgeMillis, long waitingProducers, List<String> topics,
-        List<String> problems, MessageStats messageStats, @Omitted @Nullable String shard,
-        @Merge(Merge.Rule.PARTS) @Omitted @Nullable List<ShardFigures> shards) implements DestinationInfo {}
+        @Nullable Long oldestMessageAgeMillis, long waitingProducers, List<String> topics,
+        List<String> problems, MessageStats messageStats, @Omitted @Nullable String shard) implements DestinationInfo {}

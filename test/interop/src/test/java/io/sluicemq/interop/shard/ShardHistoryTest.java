@@ -49,7 +49,7 @@ class ShardHistoryTest {
         eventually(() -> {
             Result trace = a.run(new TraceCommand(), "JMSDeliveryMode = 'PERSISTENT'");
             assertThat(trace.err()).isEmpty();
-            assertThat(trace.out()).contains("on shard b", "State in orders: auto-acknowledged",
+            assertThat(trace.out()).contains("State in orders: auto-acknowledged",
                     "State in orders: purged");
         });
         assertThat(a.run(new ReplayCommand(), "orders", "--reason", "purged", "-y").err())

@@ -154,6 +154,10 @@ class ShardManagementTest {
         eventually(() -> tenant.get("overview"));
 
         JsonNode topic = tenant.get("topics/other/prices");
+        assertThat(List.of(topic, tenant.get("queues/other/audit"), tenant.get("vhosts/other"))).allSatisfy(each -> {
+            assertThat(each.path("shard").asString()).isEqualTo("a");
+            assertThat(each.has("shards")).isFalse();
+        });
         assertThat(topic.path("subscriptions").asInt()).isEqualTo(2);
         assertThat(topic.path("offline_subscriptions").asInt()).isEqualTo(1);
         assertThat(tenant.get("queues/other/audit").path("consumers").asInt()).isEqualTo(1);

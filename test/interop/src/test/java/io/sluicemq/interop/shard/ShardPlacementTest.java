@@ -65,23 +65,21 @@ class ShardPlacementTest {
         expect(201, "PUT", "queues/auto/q", "{}");
         assertThat(c.run(new DeclareCommand(), "vhost", "named", "--shard", "b").exitCode()).isZero();
         assertThat(c.run(new DeclareCommand(), "vhost", "second", "--shard", "c").exitCode()).isZero();
-        expect(400, "PUT", "vhosts/wide", "{\"shards\":[\"a\",\"c\"]}");
-        expect(400, "PUT", "vhosts/wide", "{\"partitioned\":true}");
 
         assertThat(shards.catalog("a").state().served()).containsExactly("other");
         assertThat(shards.catalog("b").state().served()).containsExactly("/", "named");
         assertThat(shards.catalog("c").state().served()).containsExactly("auto", "second");
         assertThat(c.run(new ListResourcesCommand(), "vhosts").out()).containsPattern("\nnamed +b ");
         assertThat(c.run(new ListResourcesCommand(), "shards").out()).containsPattern("\na +running +yes +other");
-        assertThat(expect(409, "PUT", "vhosts/named", "{'shards':['a']}")).contains("already exists on shard b");
-        assertThat(expect(409, "PUT", "vhosts/x", "{'shards':['z']}")).contains("no shard 'z'");
-        expect(400, "PUT", "vhosts/x", "{'shards':['a','b']}");
+        assertThat(expect(409, "PUT", "vhosts/named", "{'shard':'a'}")).contains("already exists on shard b");
+        assertThat(expect(409, "PUT", "vhosts/x", "{'shard':'z'}")).contains("no shard 'z'");
+        expect(400, "PUT", "vhosts/x", "{'shard':['a','b']}");
         expect(404, "GET", "vhosts/x", "");
 
         Channel client = shards.channel("a", "guest", "guest", "auto");
         expect(204, "DELETE", "vhosts/auto", "");
         eventually(() -> assertThat(client.isOpen()).isFalse());
-        expect(201, "PUT", "vhosts/auto", "{'shards':['c']}");
+        expect(201, "PUT", "vhosts/auto", "{'shard':'c'}");
         assertThat(c.get("queues/auto")).isEmpty();
     }
 

@@ -179,7 +179,7 @@ class ShardRecoveryTest {
     void shouldServeButRefuseChangesAfterRestoringAnOlderCatalog() throws Exception {
         startAndFill();
         Path older = backUp("a");
-        assertThat(at("a").send("PUT", "/api/vhosts/new", "{\"shards\":[\"b\"]}").statusCode()).isEqualTo(201);
+        assertThat(at("a").send("PUT", "/api/vhosts/new", "{\"shard\":\"b\"}").statusCode()).isEqualTo(201);
         fill("a", "new");
         restore("a", older);
         shards.start("a");
@@ -199,7 +199,7 @@ class ShardRecoveryTest {
             Path file = shards.data(name).resolve(LocalShard.FILE);
             older.put(file, Files.readAllBytes(file));
         }
-        assertThat(at("a").send("PUT", "/api/vhosts/new", "{\"shards\":[\"b\"]}").statusCode()).isEqualTo(201);
+        assertThat(at("a").send("PUT", "/api/vhosts/new", "{\"shard\":\"b\"}").statusCode()).isEqualTo(201);
         fill("a", "new");
         ALL.forEach(shards::stop);
         for (Map.Entry<Path, byte[]> each : older.entrySet()) {
@@ -239,7 +239,7 @@ class ShardRecoveryTest {
         shards.yaml = shards.yaml.replace("[a, b, c]", "[/]");
         shards.placements = "{virtual-host: /, shard: " + survivor + "}";
         shards.startAll();
-        assertThat(at("b").send("PUT", "/api/vhosts/b", "{\"shards\":[\"b\"]}").statusCode()).isEqualTo(201);
+        assertThat(at("b").send("PUT", "/api/vhosts/b", "{\"shard\":\"b\"}").statusCode()).isEqualTo(201);
         List<String> lost = ALL.stream().filter(name -> !name.equals(survivor)).toList();
         Map<String, String> configs = new HashMap<>();
         lost.forEach(name -> configs.put(name, shards.config(name)));

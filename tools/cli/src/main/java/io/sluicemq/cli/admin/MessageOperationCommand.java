@@ -79,7 +79,6 @@ public abstract class MessageOperationCommand extends BrokerCommand {
     static OperationInfo follow(CommandSpec command, HttpApiClient api, OperationInfo started) {
         OperationInfo status = started;
         String path = api.pathInHost("operations", status.id());
-        api.restrictTo(null); // the operation runs on the shard that was asked
         Thread cancel = new Thread(() -> BrokerConnectionOptions.run(command, api.duplicate(), own -> {
             command.commandLine().getErr()
                     .println("cancelled; processed " + HttpApiClient

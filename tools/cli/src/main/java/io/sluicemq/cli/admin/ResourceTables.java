@@ -164,7 +164,7 @@ final class ResourceTables {
 
     static final RowTable<VirtualHostInfo> VHOSTS = new RowTable<>(VirtualHostInfo.class)
             .text("NAME", VirtualHostInfo::name)
-            .optional("SHARD", VirtualHostInfo::shards)
+            .optional("SHARD", VirtualHostInfo::shard)
             .number("QUEUES", VirtualHostInfo::queues)
             .number("EXCHANGES", VirtualHostInfo::exchanges)
             .number("CONSUMERS", VirtualHostInfo::consumers)

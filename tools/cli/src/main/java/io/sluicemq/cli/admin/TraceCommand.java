@@ -43,16 +43,13 @@ public final class TraceCommand extends BrokerCommand {
     private int count;
 
     @Mixin
-    private ShardOption shard;
-
-    @Mixin
     private OutputFormatOption output;
 
     @Override
     public Integer call() {
         requireRange("--count", count, 1, 1000);
         TraceRequest request = conditions.trace(ids, COMPARISON.asPredicate(), count);
-        return broker.run(api -> print(shard.restrict(api).post(api.pathInHost("trace"), request, TraceReport.class)));
+        return broker.run(api -> print(api.post(api.pathInHost("trace"), request, TraceReport.class)));
     }
 
     private int print(TraceReport result) {
@@ -73,7 +70,7 @@ public final class TraceCommand extends BrokerCommand {
         List<String> lines = new ArrayList<>(List.of(""));
         lines.add(TerminalEscaper.escape("Message " + Objects.requireNonNullElse(trace.messageId(), "without an ID")
                 + optional(", correlation ID ", trace.correlationId())
-                + optional(", trace ID ", trace.traceId()) + optional(", on shard ", trace.shard())));
+                + optional(", trace ID ", trace.traceId())));
         lines.addAll(new RowTable<>(TraceReport.TracedEvent.class)
                 .text("TIME", event -> time(event.at()))
                 .text("EVENT", TraceReport.TracedEvent::event)

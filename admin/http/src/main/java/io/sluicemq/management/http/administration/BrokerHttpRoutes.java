@@ -55,13 +55,13 @@ public record BrokerHttpRoutes(BrokerAdmin broker, BrokerSnapshotCache snapshots
         return List.of(
                 HttpRoute.get("/api/overview", RouteRole.ANY, ShardScope.MERGED, "Broker statistics")
                         .returns(OverviewInfo.class, this::overview),
-                HttpRoute.get("/api/whoami", RouteRole.ANY, ShardScope.ANY, "The authenticated user").returns(
+                HttpRoute.get("/api/whoami", RouteRole.ANY, ShardScope.HOLDER, "The authenticated user").returns(
                         CurrentUser.class,
                         call -> new CurrentUser(call.login().user().name(), List.of(call.login().roleLabel()))),
                 HttpRoute.get("/api/vhosts", RouteRole.ANY, ShardScope.MERGED,
                         "The virtual hosts that the user may use or administer")
                         .returnsList(VirtualHostInfo.class, this::virtualHosts),
-                HttpRoute.get(host, RouteRole.ANY, ShardScope.ANY, "A virtual host")
+                HttpRoute.get(host, RouteRole.ANY, ShardScope.HOLDER, "A virtual host")
                         .administered().returns(VirtualHostInfo.class, this::virtualHost),
                 HttpRoute.put(host, admin, ShardScope.CATALOG, "Creates or updates a virtual host")
                         .administered().accepts(VirtualHostRequest.class).creates(this::putVirtualHost),
@@ -162,15 +162,15 @@ public record BrokerHttpRoutes(BrokerAdmin broker, BrokerSnapshotCache snapshots
             if (views.get(name) instanceof CompletableFuture<Optional<VirtualHostView>> view) {
                 call.await(view).ifPresent(found -> rows.add(info(call, found)));
             } else if (call.placement(name) != null) {
-                rows.add(VirtualHostInfo.withoutFigures(name, shards(call, name)));
+                rows.add(VirtualHostInfo.withoutFigures(name, shardOf(call, name)));
             }
         }
         return rows;
     }
 
     /** Returns null without shards. */
-    private static @Nullable List<String> shards(ApiRequest call, String name) {
-        return call.placement(name) instanceof Placement placement ? List.of(placement.shard()) : null;
+    private static @Nullable String shardOf(ApiRequest call, String name) {
+        return call.placement(name) instanceof Placement placement ? placement.shard() : null;
     }
 
     private VirtualHostInfo virtualHost(ApiRequest call) {
@@ -183,13 +183,7 @@ public record BrokerHttpRoutes(BrokerAdmin broker, BrokerSnapshotCache snapshots
         String name = call.path("vhost");
         VirtualHostRequest request = call.body(VirtualHostRequest.class);
         VirtualHostMetadata metadata = metadata(request, server.virtualHostMetadata(name));
-        List<String> shards = Objects.requireNonNullElse(request.shards(), List.of());
-        if (shards.size() > 1 || Boolean.TRUE.equals(request.partitioned())) {
-            throw ApiException
-                    .badRequest("a vhost is on one shard; to spread a queue, federate it between several vhosts");
-        }
-        String shard = shards.isEmpty() ? null : shards.getFirst();
-        return ApiException.call(() -> server.putVirtualHost(call.actor(), name, metadata, shard));
+        return ApiException.call(() -> server.putVirtualHost(call.actor(), name, metadata, request.shard()));
     }
 
     /** Reads a virtual host's attributes from the body or its {@code metadata}; absent ones are unchanged. */
@@ -249,7 +243,7 @@ public record BrokerHttpRoutes(BrokerAdmin broker, BrokerSnapshotCache snapshots
         return new VirtualHostInfo(view.name(), (long) view.queues(), (long) view.exchanges(), view.consumers(),
                 view.readyMessages() + view.unsettledMessages() + view.delayedMessages(), view.readyMessages(),
                 view.unsettledMessages(), view.delayedMessages(), view.usedBytes(), view.usedMessages(),
-                MessageStats.of(view.rates()), LimitsInfo.of(view.limits()), shards(call, view.name()),
+                MessageStats.of(view.rates()), LimitsInfo.of(view.limits()), shardOf(call, view.name()),
                 metadata.description(), metadata.tags(), metadata.defaultQueueType(), attributes(metadata), false,
                 false,
                 Map.of(server.nodeName(), "running"));

@@ -129,7 +129,6 @@ final class DefinitionsExport {
         VirtualHostMetadata metadata = server.virtualHostMetadata(host);
         return new VirtualHostRequest(host, metadata.description(), ApiJson.value(metadata.tags()),
                 metadata.defaultQueueType(), null, RecordJson.write(BrokerHttpRoutes.attributes(metadata)), null, null,
-                null,
                 null);
     }
 

@@ -49,7 +49,7 @@ public final class DefinitionsHttpRoutes {
                         .returns(DefinitionsDocument.class,
                                 call -> exclusively(call,
                                         () -> new DefinitionsExport(broker, server, call).ofBroker(users))),
-                HttpRoute.get(ALL + "/{vhost}", role, ShardScope.ANY, "Exports the definitions of a virtual host")
+                HttpRoute.get(ALL + "/{vhost}", role, ShardScope.HOLDER, "Exports the definitions of a virtual host")
                         .administered().returns(DefinitionsDocument.class,
                                 call -> exclusively(call,
                                         () -> new DefinitionsExport(broker, server, call)

@@ -410,10 +410,6 @@ final class DefinitionsImport {
     private void virtualHost(VirtualHostRequest item) {
         String name = required("name", item.name());
         hosts.add(name);
-        if (Boolean.TRUE.equals(item.partitioned())) {
-            throw ApiException.badRequest("vhost '" + name + "' is partitioned, which is no longer supported: remove"
-                    + " 'partitioned' to import it as an ordinary vhost");
-        }
         settings.virtualHosts().put(name, BrokerHttpRoutes.metadata(item, server.virtualHostMetadata(name)));
     }
 

@@ -28,9 +28,9 @@ public record LimitHttpRoutes(ServerAdmin server) {
     public List<HttpRoute> routes() {
         RouteRole admin = RouteRole.ADMINISTRATOR;
         return List.of(
-                HttpRoute.get("/api/user-limits", admin, ShardScope.ANY, "All user limits")
+                HttpRoute.get("/api/user-limits", admin, ShardScope.HOLDER, "All user limits")
                         .returnsList(UserLimitsInfo.class, _ -> ofUsers(server.users().list())),
-                HttpRoute.get("/api/user-limits/{name}", admin, ShardScope.ANY, "The limits of a user")
+                HttpRoute.get("/api/user-limits/{name}", admin, ShardScope.HOLDER, "The limits of a user")
                         .returnsList(UserLimitsInfo.class,
                                 call -> ofUsers(List.of(UserHttpRoutes.find(call, server.users())))),
                 HttpRoute.put(USER_LIMIT_PATH, admin, ShardScope.CATALOG, "Sets a limit of a user")

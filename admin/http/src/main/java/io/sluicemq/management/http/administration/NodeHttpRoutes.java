@@ -88,7 +88,7 @@ public record NodeHttpRoutes(BrokerAdmin broker, ServerAdmin server) {
     }
 
     private static RouteBuilder get(String path, String summary) {
-        return HttpRoute.get(path, RouteRole.MONITOR, ShardScope.ANY, summary);
+        return HttpRoute.get(path, RouteRole.MONITOR, ShardScope.HOLDER, summary);
     }
 
     private static HttpRoute none(String path) {

@@ -27,7 +27,9 @@ public record ActivityHttpRoutes(BrokerAdmin broker, ServerAdmin server) {
                 HttpRoute.get("/api/history", RouteRole.ANY, ShardScope.MERGED,
                         "The last hour of message rates and queue depth in the user's virtual hosts")
                         .returns(TrafficHistory.class, this::totals),
-                HttpRoute.get("/api/history/{vhost}/{name}", RouteRole.ANY, ShardScope.ANY, "The last hour of a queue")
+                HttpRoute
+                        .get("/api/history/{vhost}/{name}", RouteRole.ANY, ShardScope.HOLDER,
+                                "The last hour of a queue")
                         .returns(TrafficHistory.class,
                                 call -> traffic(
                                         call.await(broker.trafficSamples(call.virtualHost(), call.path("name"))),

@@ -95,9 +95,9 @@ public record FlowControlHttpRoutes(
                                 (_, all) -> all.stream().sorted(Comparator.comparingLong(each -> -each.lastAt()))
                                         .toList())
                         .returnsList(UnroutedAddress.class, this::unrouted),
-                HttpRoute.get("/api/settings", admin, ShardScope.ANY, "The effective configuration, without secrets")
+                HttpRoute.get("/api/settings", admin, ShardScope.HOLDER, "The effective configuration, without secrets")
                         .responds(_ -> ApiResponse.json(200, server.settings()), RouteContent.map(200, String.class)),
-                HttpRoute.get("/api/address-settings", role, ShardScope.ANY, "Address limits overridden at run time")
+                HttpRoute.get("/api/address-settings", role, ShardScope.HOLDER, "Address limits overridden at run time")
                         .returnsList(AddressOverride.class, this::runtimeOverrides),
                 HttpRoute.put(override, admin, ShardScope.ADDRESS_LIMIT,
                         "Overrides the limits of matching addresses, with the names and values of address-settings")

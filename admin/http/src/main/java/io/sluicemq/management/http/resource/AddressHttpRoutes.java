@@ -31,7 +31,7 @@ public record AddressHttpRoutes(BrokerAdmin broker) {
     public List<HttpRoute> routes() {
         return List.of(
                 HttpRoute
-                        .get(ONE + "/routing", RouteRole.MONITOR, ShardScope.ANY,
+                        .get(ONE + "/routing", RouteRole.MONITOR, ShardScope.HOLDER,
                                 "The routing types and queues of an address")
                         .returns(AddressRouting.class, this::describe),
                 HttpRoute

@@ -62,11 +62,11 @@ public record BindingHttpRoutes(BrokerAdmin broker) {
         String one = path + "/{properties_key}";
         String between = " from an exchange to " + destination;
         return List.of(
-                HttpRoute.get(path, RouteRole.ANY, ShardScope.ANY, "The bindings" + between)
+                HttpRoute.get(path, RouteRole.ANY, ShardScope.HOLDER, "The bindings" + between)
                         .returnsList(BindingInfo.class, call -> infos(call.virtualHost(), existing(call, toExchange))),
                 HttpRoute.post(path, RouteRole.MANAGEMENT, ShardScope.HOLDER, "Creates a binding" + between)
                         .accepts(BindingRequest.class).responds(call -> bind(call, toExchange), RouteContent.none(201)),
-                HttpRoute.get(one, RouteRole.ANY, ShardScope.ANY, "A binding" + between)
+                HttpRoute.get(one, RouteRole.ANY, ShardScope.HOLDER, "A binding" + between)
                         .returns(BindingInfo.class, call -> info(call.virtualHost(), find(call, toExchange))),
                 HttpRoute.delete(one, RouteRole.MANAGEMENT, ShardScope.HOLDER, "Deletes a binding" + between)
                         .performs(call -> unbind(call, toExchange)));

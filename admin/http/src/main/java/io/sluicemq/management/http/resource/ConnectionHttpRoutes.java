@@ -91,7 +91,7 @@ public record ConnectionHttpRoutes(BrokerAdmin broker, BrokerSnapshotCache snaps
                         .returnsPage(ConnectionInfo.class, call -> list(call, visible(call))),
                 HttpRoute.get(one, role, ShardScope.ONE, "A connection, with its channels")
                         .returns(ConnectionInfo.class, this::one),
-                HttpRoute.delete(one, RouteRole.MANAGEMENT, ShardScope.FIRST,
+                HttpRoute.delete(one, RouteRole.MANAGEMENT, ShardScope.ONE,
                         "Closes a connection; the X-Reason header is sent to the client").performs(this::close),
                 HttpRoute.get(ofUser, role, ShardScope.LIST, "The connections of a user")
                         .returnsPage(ConnectionInfo.class, this::ofUser),

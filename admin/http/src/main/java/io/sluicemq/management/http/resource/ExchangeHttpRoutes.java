@@ -47,7 +47,7 @@ public record ExchangeHttpRoutes(BrokerAdmin broker, ProvisioningAdmin provision
                         .get("/api/exchanges/{vhost}", RouteRole.ANY, ShardScope.LIST,
                                 "The exchanges of a virtual host")
                         .returnsPage(ExchangeInfo.class, call -> list(call, List.of(call.virtualHost()))),
-                HttpRoute.get(ONE, RouteRole.ANY, ShardScope.ANY, "An exchange")
+                HttpRoute.get(ONE, RouteRole.ANY, ShardScope.HOLDER, "An exchange")
                         .returns(ExchangeInfo.class, call -> info(find(call))),
                 HttpRoute.put(ONE, RouteRole.MANAGEMENT, ShardScope.HOLDER, "Declares an exchange")
                         .accepts(ExchangeRequest.class).creates(this::declare),
@@ -55,10 +55,10 @@ public record ExchangeHttpRoutes(BrokerAdmin broker, ProvisioningAdmin provision
                         .with("if-unused", "boolean", "fail if the exchange is the source of a binding")
                         .performs(this::delete),
                 HttpRoute
-                        .get(ONE + "/bindings/source", RouteRole.ANY, ShardScope.ANY,
+                        .get(ONE + "/bindings/source", RouteRole.ANY, ShardScope.HOLDER,
                                 "The outgoing bindings of an exchange")
                         .returnsList(BindingInfo.class, this::bindingsFrom),
-                HttpRoute.get(ONE + "/bindings/destination", RouteRole.ANY, ShardScope.ANY,
+                HttpRoute.get(ONE + "/bindings/destination", RouteRole.ANY, ShardScope.HOLDER,
                         "The incoming bindings of an exchange").returnsList(BindingInfo.class, this::bindingsTo),
                 HttpRoute.post(ONE + "/publish", RouteRole.MANAGEMENT, ShardScope.HOLDER, "Publishes a message")
                         .accepts(ExchangePublishRequest.class).returns(PublishOutcome.class, this::publish));

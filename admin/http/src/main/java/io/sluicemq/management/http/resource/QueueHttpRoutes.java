@@ -98,10 +98,10 @@ public record QueueHttpRoutes(BrokerAdmin broker, BrokerSnapshotCache snapshots,
                 HttpRoute.get("/api/queues/{vhost}", RouteRole.ANY, ShardScope.LIST, "The queues of a virtual host")
                         .withInternal()
                         .returnsPage(QueueInfo.class, call -> list(call, List.of(call.existingVirtualHost()))),
-                HttpRoute.get(ONE, RouteRole.ANY, ShardScope.MERGED, "A queue")
+                HttpRoute.get(ONE, RouteRole.ANY, ShardScope.ONE, "A queue")
                         .withInternal().returns(QueueInfo.class, this::one),
                 HttpRoute
-                        .get(ONE + "/settings", RouteRole.ANY, ShardScope.ANY,
+                        .get(ONE + "/settings", RouteRole.ANY, ShardScope.HOLDER,
                                 "The settings of a queue and their sources")
                         .withInternal().returnsList(SettingInfo.class, this::settings),
                 HttpRoute.put(ONE, changes, ShardScope.HOLDER, "Declares a queue")
@@ -110,7 +110,7 @@ public record QueueHttpRoutes(BrokerAdmin broker, BrokerSnapshotCache snapshots,
                         .with("if-unused", "boolean", "only if it has no consumers")
                         .with("if-empty", "boolean", "only if it has no messages")
                         .performs(this::delete),
-                HttpRoute.get(ONE + "/bindings", RouteRole.ANY, ShardScope.ANY, "The bindings of a queue")
+                HttpRoute.get(ONE + "/bindings", RouteRole.ANY, ShardScope.HOLDER, "The bindings of a queue")
                         .returnsList(BindingInfo.class, this::bindings),
                 HttpRoute.get(ONE + "/purge-preview", changes, ShardScope.HOLDER,
                         "What a purge would remove, and whether it could be undone")
@@ -195,7 +195,7 @@ public record QueueHttpRoutes(BrokerAdmin broker, BrokerSnapshotCache snapshots,
                 queue.usedBytes(), queue.usedMessages(), queue.droppedMessages(), queue.refusedMessages(),
                 queue.blockedProducers(), queue.enqueuedMessages(), removedMessages(queue),
                 LimitsInfo.of(queue.limits()),
-                MessageStats.of(queue.rates()), topics, consumers, null, null);
+                MessageStats.of(queue.rates()), topics, consumers, null);
     }
 
     private static @Nullable String owner(ApiRequest call, QueueDescriptor queue) {

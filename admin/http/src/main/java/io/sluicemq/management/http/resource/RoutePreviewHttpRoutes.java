@@ -33,7 +33,7 @@ public record RoutePreviewHttpRoutes(BrokerAdmin broker) {
     private static final int MAX_QUEUES = 1000;
 
     public List<HttpRoute> routes() {
-        return List.of(HttpRoute.get("/api/route/{vhost}/{name}", RouteRole.MONITOR, ShardScope.ANY,
+        return List.of(HttpRoute.get("/api/route/{vhost}/{name}", RouteRole.MONITOR, ShardScope.HOLDER,
                 "The queues that a message to an exchange, topic or address would reach; sends nothing")
                 .with("routing_key", "string", "the routing key, if the name is an exchange")
                 .with("routing_type", "string", "anycast or multicast, if the name is an address")

@@ -141,9 +141,9 @@ public record TopicHttpRoutes(BrokerAdmin broker, BrokerSnapshotCache snapshots,
                         .returnsPage(TopicInfo.class, call -> topics(call, call.visibleVirtualHosts())),
                 HttpRoute.get("/api/topics/{vhost}", role, ShardScope.LIST, "The topics of a virtual host")
                         .returnsPage(TopicInfo.class, call -> topics(call, List.of(call.existingVirtualHost()))),
-                HttpRoute.get(TOPIC, role, ShardScope.MERGED, "A topic with its producers and largest subscriptions")
+                HttpRoute.get(TOPIC, role, ShardScope.ONE, "A topic with its producers and largest subscriptions")
                         .returns(TopicInfo.class, this::topic),
-                HttpRoute.get(TOPIC + "/settings", role, ShardScope.ANY, "The settings of a topic and their sources")
+                HttpRoute.get(TOPIC + "/settings", role, ShardScope.HOLDER, "The settings of a topic and their sources")
                         .returnsList(SettingInfo.class, this::settings),
                 HttpRoute.get("/api/subscriptions", role, ShardScope.LIST, "All subscriptions").withInternal()
                         .returnsPage(SubscriptionStatus.class, call -> subscriptions(call, call.visibleVirtualHosts())),
@@ -151,7 +151,7 @@ public record TopicHttpRoutes(BrokerAdmin broker, BrokerSnapshotCache snapshots,
                         .get("/api/subscriptions/{vhost}", role, ShardScope.LIST, "The subscriptions of a virtual host")
                         .withInternal().returnsPage(SubscriptionStatus.class,
                                 call -> subscriptions(call, List.of(call.existingVirtualHost()))),
-                HttpRoute.get(SUBSCRIPTION, role, ShardScope.MERGED, "A subscription, by its name or that of its queue")
+                HttpRoute.get(SUBSCRIPTION, role, ShardScope.ONE, "A subscription, by its name or that of its queue")
                         .with("client_id", "string", BY_CLIENT)
                         .returns(SubscriptionStatus.class,
                                 call -> status(find(call), QueueHealth.of(call, snapshots, server))),
@@ -220,7 +220,7 @@ public record TopicHttpRoutes(BrokerAdmin broker, BrokerSnapshotCache snapshots,
                 .map(each -> status(each, health)).toList();
         return info(topic, health, subscriptions,
                 topic.producers.stream().sorted(Comparator.comparing(ConnectionView::name)).limit(MAX_DETAILS)
-                        .map(each -> new TopicInfo.TopicProducer(each.name(), each.label(), null)).toList());
+                        .map(each -> new TopicInfo.TopicProducer(each.name(), each.label())).toList());
     }
 
     private List<SettingInfo> settings(ApiRequest call) {
@@ -236,7 +236,7 @@ public record TopicHttpRoutes(BrokerAdmin broker, BrokerSnapshotCache snapshots,
                 topic.sum(QueueView::bytes), RecordJson.quantity(topic.oldestMillis()), topic.blockedProducers(),
                 topic.subscriptions().stream().flatMap(each -> health.problemsOf(each.queue()).stream()).distinct()
                         .toList(),
-                MessageStats.of(topic.rates()), subscriptions, producers, null, null);
+                MessageStats.of(topic.rates()), subscriptions, producers, null);
     }
 
     // ---- subscriptions
@@ -284,6 +284,6 @@ public record TopicHttpRoutes(BrokerAdmin broker, BrokerSnapshotCache snapshots,
                 queue.readyMessages(), queue.unsettledMessages(), queue.bytes(),
                 RecordJson.quantity(queue.oldestMillis()),
                 queue.blockedProducers(), subscription.topics(), health.problemsOf(queue),
-                MessageStats.of(queue.rates()), null, null);
+                MessageStats.of(queue.rates()), null);
     }
 }

@@ -40,7 +40,7 @@ public final class TraceHttpRoutes {
 
     /** A trace names the users and addresses of other clients, so the role {@code management} may not see one. */
     public List<HttpRoute> routes() {
-        return List.of(HttpRoute.post("/api/trace/{vhost}", RouteRole.OPERATOR, ShardScope.MERGED,
+        return List.of(HttpRoute.post("/api/trace/{vhost}", RouteRole.OPERATOR, ShardScope.HOLDER,
                 "Returns the recorded paths of messages")
                 .having(HttpRoute.Trait.WHILE_FENCED).accepts(TraceRequest.class)
                 .responds(this::trace, RouteContent.json(200, TraceReport.class)));
@@ -98,7 +98,7 @@ public final class TraceHttpRoutes {
                 trace.states().entrySet().stream()
                         .map(each -> new TraceReport.TracedState(each.getKey(), each.getValue()))
                         .toList(),
-                trace.events().stream().map(TraceHttpRoutes::event).toList(), null);
+                trace.events().stream().map(TraceHttpRoutes::event).toList());
     }
 
     private static TraceReport.TracedEvent event(MessageTrace.Event event) {

@@ -32,7 +32,7 @@ public final class OpenApiGenerator {
     /** @param routes evaluated at the first request, because the table includes the returned route */
     public static HttpRoute route(String version, Supplier<List<HttpRoute>> routes) {
         AtomicReference<byte @Nullable []> cached = new AtomicReference<>();
-        return HttpRoute.get(PATH, RouteRole.MONITOR, ShardScope.ANY, "This OpenAPI document").responds(_ -> {
+        return HttpRoute.get(PATH, RouteRole.MONITOR, ShardScope.HOLDER, "This OpenAPI document").responds(_ -> {
             byte[] document = cached.get();
             if (document == null) {
                 document = ApiJson.bytes(new OpenApiGenerator().document(version, routes.get()));

@@ -70,7 +70,7 @@ public final class ShardRequests {
 
     /**
      * @param request the client's request
-     * @param placement of the virtual host to whose shards the request is restricted, or null
+     * @param placement of the virtual host to whose shard the request is restricted, or null
      */
     public ShardRequests(ShardNetwork network, Transport transport, Outgoing request, @Nullable Placement placement) {
         this.network = network;
@@ -118,7 +118,7 @@ public final class ShardRequests {
 
     /** Sends a request to one shard, and responds with a 503 if that is unavailable. */
     public ApiResponse send(String shard, Outgoing request) {
-        return send(new ShardPart(shard, List.of(shard), false), request);
+        return send(new ShardPart(shard, true, false), request);
     }
 
     /** Like {@link #send(String, Outgoing)}, for a given part. */
@@ -158,7 +158,7 @@ public final class ShardRequests {
         Map<String, CompletableFuture<@Nullable ApiResponse>> pending = new LinkedHashMap<>();
         List<String> covered = names.stream().filter(each -> !missing.containsKey(each) && isConnected(each)).toList();
         for (String shard : covered) {
-            ShardPart part = new ShardPart(shard, covered, list);
+            ShardPart part = new ShardPart(shard, true, list);
             pending.put(shard,
                     CompletableFuture.supplyAsync(() -> fetch(part, request, timeout), Thread::startVirtualThread));
         }

@@ -22,14 +22,10 @@ public enum ShardScope {
     MERGED,
     /** An array of what belongs to one shard. */
     ROWS,
-    /** A resource that is on any one shard. */
+    /** The shard that has the resource answers. The response to a query names that shard. */
     ONE,
     /** An action that is complete only if every shard has performed it. */
     EVERY,
-    /** The first shard that has the resource answers. */
-    FIRST,
-    /** The shard of the virtual host answers. */
-    HOLDER,
-    /** The shard of the virtual host answers if the request names one. Otherwise any shard does, for itself. */
-    ANY
+    /** The shard of the virtual host answers. If the request names none, any shard answers for itself. */
+    HOLDER
 }

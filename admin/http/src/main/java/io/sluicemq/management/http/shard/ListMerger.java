@@ -25,7 +25,7 @@ final class ListMerger {
     private static final int BATCH_SIZE = 500;
 
     /**
-     * @param id the identity on its shards
+     * @param id the identity on its shard
      * @param mergedId the identity in the merged list
      */
     private record Item(String id, String mergedId, String name, JsonNode key) {

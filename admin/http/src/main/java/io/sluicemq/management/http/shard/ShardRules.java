@@ -39,16 +39,22 @@ public final class ShardRules {
         if (!undeclared.isEmpty()) {
             throw new IllegalArgumentException(route.path() + " merges numbers that have no @Merge: " + undeclared);
         }
-        return switch (route.scope()) {
-            case PROCESS, CATALOG, LIMIT, ADDRESS_LIMIT, HOLDER -> route;
-            default -> route.with(
-                    new HttpRoute.Parameter(ApiNames.SHARD_PARAMETER, "string", "restrict the request to this shard"));
+        boolean restrictable = switch (route.scope()) {
+            case PROCESS, CATALOG, LIMIT, ADDRESS_LIMIT -> false;
+            case HOLDER -> isQuery(route);
+            default -> true;
         };
+        var shard = new HttpRoute.Parameter(ApiNames.SHARD_PARAMETER, "string", "restrict the request to this shard");
+        return restrictable ? route.with(shard) : route;
+    }
+
+    private static boolean isQuery(HttpRoute route) {
+        return route.method().equals("GET");
     }
 
     /**
      * @param part null unless another shard, or this one, has sent the request on behalf of a client
-     * @param requests returns the requests to the shards of a placement, or to all shards for null
+     * @param requests returns the requests to the shard of a placement, or to all shards for null
      */
     public ApiResponse respond(HttpRoute route, ApiRequest call, @Nullable ShardPart part, ShardAdmin admin,
             Function<@Nullable Placement, ShardRequests> requests) {
@@ -57,7 +63,7 @@ public final class ShardRules {
         if (scope == ShardScope.LIMIT_QUERY) {
             boolean held = call.placement(call.virtualHost()) instanceof Placement at && at.move() == null
                     && requests.apply(at).isConnected(at.shard());
-            scope = held && part == null ? ShardScope.ANY : ShardScope.SETTINGS;
+            scope = held && part == null ? ShardScope.HOLDER : ShardScope.SETTINGS;
         }
         if (scope == ShardScope.PROCESS) {
             return route.handler().handle(call);
@@ -73,7 +79,7 @@ public final class ShardRules {
         }
         if (part != null) {
             call.setShards(scope == ShardScope.CATALOG ? requests.apply(null) : null,
-                    part.covered().isEmpty() ? null : part);
+                    part.merged() ? part : null);
             if (scope == ShardScope.ADDRESS_LIMIT) {
                 return change(route, call, admin, ""); // no virtual host has this name, so no absent shard is concerned
             }
@@ -82,7 +88,7 @@ public final class ShardRules {
                     : route.handler().handle(call);
         }
         boolean unknown = host != null && scope != ShardScope.CATALOG && call.placement(host) == null;
-        if (unknown || ((scope == ShardScope.ANY || scope == ShardScope.SETTINGS) && placement == null
+        if (unknown || ((scope == ShardScope.HOLDER || scope == ShardScope.SETTINGS) && placement == null
                 && call.query(ApiNames.SHARD_PARAMETER) == null)) {
             return route.handler().handle(call);
         }
@@ -92,13 +98,12 @@ public final class ShardRules {
             return shards.mark(switch (scope) {
                 case CATALOG -> atCatalogShard(shards);
                 case ADDRESS_LIMIT -> shards.gather(shards.origin(), false).firstEntry().getValue();
-                case LIMIT, LIMIT_QUERY, HOLDER, SETTINGS, ANY -> onOneShard(shards);
+                case LIMIT, LIMIT_QUERY, HOLDER, SETTINGS -> onOneShard(shards);
                 case PROCESS, HANDLER -> placement != null ? onOneShard(shards) : route.handler().handle(call);
                 case LIST -> list(call, shards);
                 case MERGED, ROWS -> merge(route, call, shards);
-                case ONE -> one(shards);
+                case ONE -> isQuery(route) ? one(shards) : onFirstShard(shards);
                 case EVERY -> onEveryShard(shards);
-                case FIRST -> onFirstShard(shards);
             });
         } catch (ApiException e) {
             return shards.mark(ApiResponse.error(e));

@@ -81,7 +81,7 @@ function results(/** @type {{result?: TraceReport, error?: string, vhost: string
 }
 
 const timeline = (/** @type {TracedMessage} */ message, vhost) => h('section', {class: 'panel'},
-    h('h2', null, 'Message ' + (message.message_id ?? 'without an ID') + f.onShard(message)),
+    h('h2', null, 'Message ' + (message.message_id ?? 'without an ID')),
     h('div', {class: 'actions'},
         message.queues.map(each => chip(severityOf(each.state), each.queue + ': ' + each.state)),
         !message.complete && chip('warn', 'events may be missing'),
