@@ -154,9 +154,9 @@ class HandoverServiceIT {
     }
 
     @ParameterizedTest
-    @ValueSource(strings = {"\3\0\0\0\0", "\2\0\0\0\0", "\1\0\0\0\1x", "\1\177\0\0\0"})
+    @ValueSource(strings = {"\3\0\0", "\2\0\0", "\1\0\0\0\0", "\1\0\1x", "\1\177\0"})
     void shouldRejectAStrangerWhoSkipsTheProof(String frame) throws Exception {
-        try (Socket stranger = dial(b, "SLRELAY1" + frame)) {
+        try (Socket stranger = dial(b, "SLSHARDH" + frame)) {
             assertThat(stranger.getInputStream().readAllBytes()).asString().contains("protocol error");
         }
     }

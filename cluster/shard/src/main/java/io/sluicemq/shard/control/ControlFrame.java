@@ -19,10 +19,6 @@ record ControlFrame(Type type, long id, String text, byte[] body) {
 
     /** The position is the code on the wire. */
     enum Type {
-        /** The body is a nonce. From the dialer, the text is its own name, a space and the name that it expects. */
-        CHALLENGE,
-        /** The body proves that the sender knows the secret. */
-        PROOF,
         /** The body is for the {@link ShardMesh.Verifier}. */
         HELLO,
         /** The sender has accepted the hello. */

@@ -1,5 +1,7 @@
 package io.sluicemq.shard.control;
 
+import io.sluicemq.api.shard.ShardHandshake;
+import io.sluicemq.api.shard.ShardHandshake.Purpose;
 import io.sluicemq.api.shard.ShardRequestException;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.shard.control.ControlFrame.Type;
@@ -25,6 +27,7 @@ final class ControlSession implements ControlConnection.Handler {
     private String peer = "";
     /** The latest secret that both shards are known to have. */
     private String secret = "";
+    private int version;
     private boolean verifying;
     private boolean verified;
     private boolean verifiedByPeer;
@@ -54,12 +57,18 @@ final class ControlSession implements ControlConnection.Handler {
     }
 
     @Override
-    public void onAuthenticated(ControlConnection authenticated, String name) {
+    public void onAuthenticated(ControlConnection authenticated, ShardHandshake handshake) {
+        String name = handshake.peer();
+        String proved = handshake.secret();
+        int negotiated = handshake.version();
+        boolean probe = handshake.purpose() == Purpose.MEMBERSHIP;
         mesh.post(() -> {
             connection = authenticated;
             peer = name;
-            secret = authenticated.secret();
-            if (MembershipProbe.isProbe(name)) {
+            secret = proved;
+            version = negotiated;
+            if (probe) {
+                closed = true; // the end of a probe says nothing about the control connection of its shard
                 send(ControlFrame.of(Type.HELLO, mesh.verifier().membership()));
                 close("the probe is answered");
             } else if (mesh.admit(name, this) instanceof String refusal) {
@@ -113,7 +122,7 @@ final class ControlSession implements ControlConnection.Handler {
 
     private void reportIfEstablished() {
         if (isEstablished()) {
-            mesh.onEstablished(peer);
+            mesh.onEstablished(peer, version);
         }
     }
 
@@ -176,8 +185,11 @@ final class ControlSession implements ControlConnection.Handler {
     }
 
     @Override
-    public void onClosed(String name, String reason) {
-        mesh.post(() -> end(name, reason));
+    public void onClosed(ShardHandshake handshake, String reason) {
+        if (handshake.purpose() != Purpose.MEMBERSHIP) {
+            String name = handshake.peer();
+            mesh.post(() -> end(name, reason));
+        }
     }
 
     private void end(String name, String reason) {

@@ -1,28 +1,24 @@
 package io.sluicemq.shard.control;
 
 import io.sluicemq.api.link.OutboundConnector;
+import io.sluicemq.api.shard.ShardHandshake;
+import io.sluicemq.api.shard.ShardHandshake.Purpose;
 import io.sluicemq.api.transport.ProtocolEngine;
 import io.sluicemq.api.transport.TransportConnection;
 
 /**
  * A short connection that asks a disconnected shard for its members. A shard neither dials nor admits one that it has
- * removed, so the removed one cannot learn that in any other way. The probe proves the secret under a name that no shard
- * can have, so it never takes the place of a control connection, and an earlier release refuses it.
+ * removed, so the removed one cannot learn that in any other way. The handshake states this purpose, so a probe
+ * never takes the place of a control connection.
  *
  * @param onEnded runs once, on the home loop
  */
-record MembershipProbe(ShardMesh mesh, String secret, String shard, Runnable onEnded)
+record MembershipProbe(ShardMesh mesh, String shard, Runnable onEnded)
         implements OutboundConnector.ConnectHandler, ControlConnection.Handler {
-
-    private static final String SUFFIX = "(probe)";
-
-    static boolean isProbe(String name) {
-        return name.endsWith(SUFFIX);
-    }
 
     @Override
     public ProtocolEngine onConnected(TransportConnection transport) {
-        return new ControlConnection(transport, mesh.list().self() + SUFFIX, secret, shard, this);
+        return mesh.openDialed(transport, Purpose.MEMBERSHIP, shard, this);
     }
 
     @Override
@@ -31,7 +27,7 @@ record MembershipProbe(ShardMesh mesh, String secret, String shard, Runnable onE
     }
 
     @Override
-    public void onAuthenticated(ControlConnection connection, String peer) {
+    public void onAuthenticated(ControlConnection connection, ShardHandshake handshake) {
         // The other shard answers, and then closes the connection.
     }
 
@@ -41,7 +37,7 @@ record MembershipProbe(ShardMesh mesh, String secret, String shard, Runnable onE
     }
 
     @Override
-    public void onClosed(String peer, String reason) {
+    public void onClosed(ShardHandshake handshake, String reason) {
         mesh.post(onEnded);
     }
 }

@@ -7,6 +7,8 @@ import io.netty.buffer.ByteBuf;
 import io.sluicemq.api.link.LinkTlsConfig;
 import io.sluicemq.api.link.LinkUrl;
 import io.sluicemq.api.link.OutboundConnector;
+import io.sluicemq.api.shard.ShardHandshake;
+import io.sluicemq.api.shard.ShardHandshake.Purpose;
 import io.sluicemq.api.shard.ShardList;
 import io.sluicemq.api.shard.ShardNetwork;
 import io.sluicemq.api.shard.ShardRequestException;
@@ -19,6 +21,7 @@ import io.sluicemq.base.CryptoFunctions;
 import io.sluicemq.base.LogEvent;
 import io.sluicemq.base.LogRateLimiter;
 import io.sluicemq.base.Loop;
+import io.sluicemq.base.NodeProtocolVersions;
 import io.sluicemq.base.SnapshotRef;
 import java.security.MessageDigest;
 import java.util.ArrayList;
@@ -89,6 +92,7 @@ public final class ShardMesh implements ShardNetwork, ShardSecrets, Protocol {
     private final Loop home;
     private final OutboundConnector connector;
     private final Verifier verifier;
+    private final NodeProtocolVersions versions;
     private final SnapshotRef<ShardList> list;
     private final SnapshotRef<Credentials> credentials;
     /** By shard: why it is not connected, or an empty string if it is connected. */
@@ -104,6 +108,12 @@ public final class ShardMesh implements ShardNetwork, ShardSecrets, Protocol {
     public ShardMesh(
             Loop home, OutboundConnector connector, ShardList list, String secret, LinkTlsConfig tls,
             Verifier verifier) {
+        this(home, connector, list, secret, tls, verifier, NodeProtocolVersions.CURRENT);
+    }
+
+    ShardMesh(Loop home, OutboundConnector connector, ShardList list, String secret, LinkTlsConfig tls,
+            Verifier verifier, NodeProtocolVersions versions) {
+        this.versions = versions;
         this.home = home;
         this.connector = connector;
         this.verifier = verifier;
@@ -167,8 +177,10 @@ public final class ShardMesh implements ShardNetwork, ShardSecrets, Protocol {
                 && !session.secret().equals(secret)) {
             CompletableFuture<byte[]> response = new CompletableFuture<>();
             var _ = response.whenComplete((same, error) -> {
-                // An earlier release lacks the service, and accepts only its configured secret.
-                if (error != null || same[0] == 1) {
+                if (error != null) {
+                    // Too many requests may be unanswered. If the connection has ended, the repetition does nothing.
+                    home.schedule(MAX_RETRY_NANOS, () -> announceSecret(peer));
+                } else if (same[0] == 1) {
                     session.setSecret(secret);
                     publishPeers();
                 } else {
@@ -299,18 +311,27 @@ public final class ShardMesh implements ShardNetwork, ShardSecrets, Protocol {
 
     @Override
     public Match match(ByteBuf firstBytes) {
-        return Match.of(firstBytes, ControlConnection.HEADER);
+        Match control = Match.of(firstBytes, Purpose.CONTROL.header());
+        return control == Match.NO ? Match.of(firstBytes, Purpose.MEMBERSHIP.header()) : control;
     }
 
     @Override
     public ProtocolEngine open(TransportConnection transport) {
-        return new ControlConnection(
-                transport, list().self(), credentials.get().secret, null, new ControlSession(this, ""));
+        ShardHandshake handshake = ShardHandshake.accept(transport::out, Set.of(Purpose.CONTROL, Purpose.MEMBERSHIP),
+                list().self(), versions, () -> Set.of(credentials.get().secret));
+        return new ControlConnection(transport, list().self(), handshake, new ControlSession(this, ""));
+    }
+
+    ControlConnection openDialed(
+            TransportConnection transport, Purpose purpose, String shard, ControlConnection.Handler handler) {
+        ShardHandshake handshake = ShardHandshake.dial(
+                transport::out, purpose, list().self(), shard, versions, () -> credentials.get().secret);
+        return new ControlConnection(transport, list().self(), handshake, handler);
     }
 
     @Override
     public byte[] protocolHeader() {
-        return ControlConnection.HEADER.getBytes(US_ASCII);
+        return Purpose.CONTROL.header().getBytes(US_ASCII);
     }
 
     // ---- for the sessions
@@ -333,7 +354,7 @@ public final class ShardMesh implements ShardNetwork, ShardSecrets, Protocol {
     Service service(String name) {
         Service service = services.get(name);
         if (service == null) {
-            throw new ShardRequestException("this version has no service '" + name + "'");
+            throw new ShardRequestException("there is no service '" + name + "'");
         }
         return service;
     }
@@ -356,13 +377,13 @@ public final class ShardMesh implements ShardNetwork, ShardSecrets, Protocol {
         return null;
     }
 
-    void onEstablished(String name) {
+    void onEstablished(String name, int version) {
         if (peers.get(name) instanceof Peer peer) {
             peer.reason = "";
             peer.logged.clear();
             peer.retryNanos = MIN_RETRY_NANOS;
             publishPeers();
-            LogEvent.SHARD_CONNECTED.log(LOG, "Connected to shard {}", name);
+            LogEvent.SHARD_CONNECTED.log(LOG, "Connected to shard {} with node protocol version {}", name, version);
             announceSecret(peer); // a reload may have overtaken the handshake
             listeners.forEach(each -> each.onConnected(name));
         }
@@ -376,7 +397,7 @@ public final class ShardMesh implements ShardNetwork, ShardSecrets, Protocol {
             if (session.isEstablished()) {
                 listeners.forEach(each -> each.onDisconnected(name));
             }
-        } else if (running && !MembershipProbe.isProbe(name)) {
+        } else if (running) {
             LogEvent.SHARD_UNAVAILABLE.log(LOG, refusalLog, home.nanoTime(),
                     "Refused a connection in the name of shard '{}': {}", name, reason);
         }
@@ -421,7 +442,7 @@ public final class ShardMesh implements ShardNetwork, ShardSecrets, Protocol {
             if (probing) {
                 List<LinkUrl> urls = list().find(name).orElseThrow().urls();
                 connector.connect(urls.get(Math.floorMod(probes++, urls.size())), credentials.get().tls, home,
-                        new MembershipProbe(ShardMesh.this, credentials.get().secret, name, this::scheduleProbe));
+                        new MembershipProbe(ShardMesh.this, name, this::scheduleProbe));
             }
         }
 
@@ -442,8 +463,7 @@ public final class ShardMesh implements ShardNetwork, ShardSecrets, Protocol {
 
         @Override
         public ProtocolEngine onConnected(TransportConnection transport) {
-            return new ControlConnection(transport, list().self(), credentials.get().secret, name,
-                    new ControlSession(ShardMesh.this, prefix));
+            return openDialed(transport, Purpose.CONTROL, name, new ControlSession(ShardMesh.this, prefix));
         }
 
         @Override

@@ -101,18 +101,7 @@ public final class MoveCoordinator {
                 .thenApply(free -> size.bytes() > free.bytes
                         ? Optional.of("it has " + size.bytes() + " bytes, and shard " + target + " has space for "
                                 + free.bytes)
-                        : Optional.ofNullable(MoveRules.refusal(size, discard)))
-                .thenCompose(refusal -> refusal.isPresent() ? completedFuture(refusal) : checkRelease(name, target));
-    }
-
-    private CompletableFuture<Optional<String>> checkRelease(String name, String target) {
-        return send(target, MoveRequest.OFFER, new MoveRequest(name, 0, 0)).handle((_, error) -> {
-            if (error != null && network.unavailable(target) != null) {
-                throw new ShardRequestException(ShardRequestException.reasonOf(error));
-            }
-            return Optional.ofNullable(error)
-                    .map(_ -> "shard " + target + " runs an earlier release; upgrade it first");
-        });
+                        : Optional.ofNullable(MoveRules.refusal(size, discard)));
     }
 
     private CompletableFuture<byte[]> serve(String service, MoveRequest request) {
@@ -128,7 +117,7 @@ public final class MoveCoordinator {
                         CatalogJson.encode(
                                 side instanceof MoveTarget target ? target.progress() : MoveTarget.Progress.NONE));
             } else if (service.equals(MoveRequest.OFFER)) {
-                return request.move() == 0 ? completedFuture(new byte[0]) : acceptOffer(name, request.move());
+                return acceptOffer(name, request.move());
             } else if (side instanceof MoveSource source) {
                 return service.equals(MoveRequest.OPEN) ? source.open() : source.read(request.piece());
             }
@@ -254,7 +243,7 @@ public final class MoveCoordinator {
         } else if (!uninformed.isEmpty()) {
             uninformed.stream().map(ShardStatus::failure).filter(Objects::nonNull).findFirst().ifPresent(
                     reason -> cancel(side, new MoveFailure("a shard cannot store the catalog: " + reason, false)));
-        } else if (side.isOffered() || reportsFrozen(placement.shard(), side)) { // the first release freezes at once
+        } else if (side.isOffered()) {
             step(side.name, () -> copy == null ? side.copyTo(store) : store.delete(side.name));
         }
     }

@@ -13,7 +13,7 @@ record MoveRequest(String virtualHost, long move, long piece) {
     static final String SPACE = "move-space";
     /**
      * Tells the target that it may open the export of an active copy. The target answers when the move has ended, so the
-     * source learns of its failure. Without a move, the request only tests that the target has this service.
+     * source learns of its failure.
      */
     static final String OFFER = "move-offer";
     /** Asks the source to start the export from its beginning, and for its size. */

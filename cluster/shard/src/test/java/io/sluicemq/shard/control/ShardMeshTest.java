@@ -9,11 +9,13 @@ import io.netty.buffer.Unpooled;
 import io.sluicemq.api.link.LinkTlsConfig;
 import io.sluicemq.api.link.LinkUrl;
 import io.sluicemq.api.link.OutboundConnector;
+import io.sluicemq.api.shard.ShardHandshake.Purpose;
 import io.sluicemq.api.shard.ShardList;
 import io.sluicemq.api.shard.ShardNetwork;
 import io.sluicemq.api.shard.ShardRequestException;
 import io.sluicemq.api.transport.ProtocolEngine;
 import io.sluicemq.base.Loop;
+import io.sluicemq.base.NodeProtocolVersions;
 import io.sluicemq.testkit.FakeTransportConnection;
 import io.sluicemq.testkit.ManualLoop;
 import java.util.ArrayList;
@@ -25,27 +27,33 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 
 /** Shard a dials shard b, whose first URL refuses connections. */
 class ShardMeshTest {
 
     private static final byte[] EMPTY = new byte[0];
+    /** The handshake frames of a stranger who claims to be shard a. */
+    private static final String CHALLENGE = "\1\0\47" + "n".repeat(32) + "\0\1\0\1a b";
+    private static final String PROOF = "\2\0\40" + "p".repeat(32);
 
     private final ManualLoop loop = ManualLoop.single();
     private final List<String> events = new ArrayList<>();
-    private final ShardMesh a = mesh("a");
-    private final ShardMesh b = mesh("b");
+    private ShardMesh a = mesh("a", "1");
+    private ShardMesh b = mesh("b", "1");
     private FakeTransportConnection dialed;
     private FakeTransportConnection accepted;
     private ProtocolEngine dialer;
     private boolean partitioned;
 
-    private ShardMesh mesh(String name) {
+    private ShardMesh mesh(String name, String versions) {
         ShardList list = new ShardList(name, "a", List.of(
                 new ShardList.Shard("a", List.of(new LinkUrl(false, "a", 1)), false),
                 new ShardList.Shard("b", List.of(new LinkUrl(false, "down", 1), new LinkUrl(false, "b", 1)),
                         false)));
-        return new ShardMesh(loop, this::connect, list, "secret", LinkTlsConfig.DEFAULT, new ShardMesh.Verifier() {});
+        return new ShardMesh(loop, this::connect, list, "secret", LinkTlsConfig.DEFAULT, new ShardMesh.Verifier() {},
+                NodeProtocolVersions.parse(versions));
     }
 
     private void connect(LinkUrl url, LinkTlsConfig tls, Loop owner, OutboundConnector.ConnectHandler handler) {
@@ -194,18 +202,14 @@ class ShardMeshTest {
 
     @Test
     void shouldCloseStrangersWithoutAffectingTheShardThatTheyName() {
-        ControlFrame challenge = new ControlFrame(ControlFrame.Type.CHALLENGE, 0, "a b", new byte[32]);
-        List<List<ControlFrame>> attempts = List.of(
-                List.of(new ControlFrame(ControlFrame.Type.REQUEST, 0, "echo", EMPTY)),
-                List.of(ControlFrame.of(ControlFrame.Type.CHALLENGE, new byte[1025])),
-                List.of(ControlFrame.of(ControlFrame.Type.PROOF, new byte[32])),
-                List.of(challenge, challenge),
-                List.of(challenge, ControlFrame.of(ControlFrame.Type.PROOF, new byte[32])),
-                List.of(challenge, ControlFrame.of(ControlFrame.Type.HELLO, EMPTY)));
-        for (List<ControlFrame> frames : attempts) {
-            assertThat(stranger(frames).ended()).as("%s", frames).isTrue();
+        String request = encode(new ControlFrame(ControlFrame.Type.REQUEST, 0, "echo", EMPTY));
+        String hello = encode(ControlFrame.of(ControlFrame.Type.HELLO, EMPTY));
+        String tooLong = "\1\4\1";
+        for (String frames : List.of(
+                request, tooLong, PROOF, CHALLENGE + CHALLENGE, CHALLENGE + PROOF, CHALLENGE + hello)) {
+            assertThat(stranger(Purpose.CONTROL, frames).ended()).as("%s", frames).isTrue();
         }
-        FakeTransportConnection silent = stranger(List.of(challenge));
+        FakeTransportConnection silent = stranger(Purpose.CONTROL, CHALLENGE);
         runSeconds(10);
         assertThat(silent.ended()).isTrue();
         assertThat(b.unavailable("a")).isNull();
@@ -217,23 +221,101 @@ class ShardMeshTest {
         partitioned = true;
         runSeconds(12);
 
-        stranger(List.of(
-                new ControlFrame(ControlFrame.Type.CHALLENGE, 0, "a b", new byte[32]),
-                new ControlFrame(ControlFrame.Type.CLOSE, 0, "run sluicemq shard forget a", EMPTY)));
+        stranger(Purpose.CONTROL, CHALLENGE + "\3\0\33run sluicemq shard forget a");
         loop.runAll();
 
-        assertThat(b.unavailable("a")).isEqualTo("the connection was closed before authentication");
+        assertThat(b.unavailable("a")).isEqualTo("protocol error: unexpected frame of type 3");
     }
 
-    private FakeTransportConnection stranger(List<ControlFrame> frames) {
-        ByteBuf bytes = Unpooled.buffer().writeBytes(ControlConnection.HEADER.getBytes(US_ASCII));
-        for (ControlFrame frame : frames) {
-            frame.writeHead(bytes);
-            bytes.writeBytes(frame.body());
+    @Test
+    void shouldNotReportTheFailureOfAProbeAsThatOfTheControlConnection() {
+        partitioned = true;
+        runSeconds(12);
+
+        assertThat(stranger(Purpose.MEMBERSHIP, CHALLENGE + PROOF).ended()).isTrue();
+        loop.runAll();
+
+        assertThat(b.unavailable("a")).isEqualTo("no response for 8 s");
+    }
+
+    @ParameterizedTest
+    @CsvSource({"9, 0, unknown frame type 9", "4, 16777217, a frame exceeds 16777216 bytes"})
+    void shouldCloseAShardThatSendsAMalformedFrame(int type, int length, String reason) {
+        accepted.receive(
+                ByteBufUtil.getBytes(Unpooled.buffer().writeByte(type).writeLong(0).writeInt(0).writeInt(length)));
+        loop.runAll();
+
+        assertThat(b.unavailable("a")).isEqualTo("protocol error: " + reason);
+    }
+
+    @Test
+    void shouldKeepTheCommonSecretIfTheAnnouncementOfTheNextFails() {
+        b.setCredentials("next", LinkTlsConfig.DEFAULT);
+        runSeconds(1);
+        CompletableFuture<byte[]> response = new CompletableFuture<>();
+        b.serve("slow", (_, _) -> response);
+        long overhead = new ControlFrame(ControlFrame.Type.REQUEST, 0, "slow", EMPTY).bytes();
+        byte[] body = new byte[(int) (ShardMesh.MAX_PENDING_BYTES / 8 - overhead)];
+        for (int i = 0; i < 8; i++) {
+            var _ = a.request("b", "slow", body);
+            runSeconds(1);
         }
+
+        a.setCredentials("next", LinkTlsConfig.DEFAULT);
+        runSeconds(2);
+        assertThat(a.acceptedSecrets()).contains(b.secretFor("a"));
+
+        response.complete(EMPTY);
+        runSeconds(2);
+        assertThat(List.of(a.acceptedSecrets(), b.acceptedSecrets())).containsOnly(Set.of("next"));
+    }
+
+    @ParameterizedTest
+    @CsvSource({"1, 1-2", "1-2, 1", "1-2, 2-3"})
+    void shouldServeAShardWithAnOverlappingRangeOfVersions(String ofA, String ofB) {
+        restart(ofA, ofB);
+        CompletableFuture<byte[]> echo = a.request("b", "echo", new byte[] {42});
+        runSeconds(1);
+
+        assertThat(echo.resultNow()).containsExactly(42);
+    }
+
+    @ParameterizedTest
+    @CsvSource({"1, 2, a", "2, 1, b"})
+    void shouldRefuseAShardThatIsTooOldOrTooNew(String ofA, String ofB, String older) {
+        restart(ofA, ofB);
+        List<String> reasonsOfA = new ArrayList<>(); // the dialer alternates between both URLs
+        for (int i = 0; i < 10; i++) {
+            runSeconds(1);
+            reasonsOfA.add(a.unavailable("b"));
+        }
+
+        assertThat(b.unavailable("a")).isEqualTo("shard a supports node protocol version " + ofA
+                + ", but shard b supports node protocol version " + ofB + "; upgrade shard " + older);
+        assertThat(reasonsOfA).contains("amqp://b:1: " + b.unavailable("a"));
+        assertThat(events).containsExactly("up", "down");
+    }
+
+    private void restart(String versionsOfA, String versionsOfB) {
+        a.stop();
+        b.stop();
+        loop.runAll();
+        dialed = null;
+        a = mesh("a", versionsOfA);
+        b = mesh("b", versionsOfB);
+        start();
+    }
+
+    private static String encode(ControlFrame withoutBody) {
+        ByteBuf bytes = Unpooled.buffer();
+        withoutBody.writeHead(bytes);
+        return bytes.toString(US_ASCII);
+    }
+
+    private FakeTransportConnection stranger(Purpose purpose, String frames) {
         FakeTransportConnection transport = new FakeTransportConnection(loop);
         transport.engine(loop.call(() -> b.open(transport)));
-        transport.receive(ByteBufUtil.getBytes(bytes));
+        transport.receive((purpose.header() + frames).getBytes(US_ASCII));
         return transport;
     }
 }

@@ -1,6 +1,5 @@
 package io.sluicemq.transport.handover;
 
-import static java.nio.charset.StandardCharsets.US_ASCII;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static java.util.Objects.requireNonNull;
 
@@ -9,16 +8,18 @@ import io.netty.buffer.ByteBufUtil;
 import io.netty.buffer.Unpooled;
 import io.sluicemq.api.link.LinkUrl;
 import io.sluicemq.api.link.OutboundConnector;
+import io.sluicemq.api.shard.ShardHandshake;
+import io.sluicemq.api.shard.ShardHandshake.Purpose;
 import io.sluicemq.api.transport.ProtocolEngine;
 import io.sluicemq.api.transport.TransportConnection;
-import io.sluicemq.base.CryptoFunctions;
 import io.sluicemq.base.LogSanitizer;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
+import io.sluicemq.base.NodeProtocolVersions;
 import io.sluicemq.transport.ForwardingEngine;
 import io.sluicemq.transport.RelayHeader;
 import io.sluicemq.transport.handover.HandoverFrames.Frame;
-import java.security.MessageDigest;
+import java.io.IOException;
 import java.util.Objects;
 import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
@@ -44,10 +45,8 @@ abstract class HandoverAttempt extends ForwardingEngine implements OutboundConne
     private final Loop loop;
     private final String shard;
     private final LinkUrl url;
-    private final byte[] nonce = CryptoFunctions.randomBytes(HandoverFrames.NONCE_BYTES);
     private ByteBuf request;
-    private byte[] expectedProof = {};
-    private int expectedType = HandoverFrames.NONCE;
+    private @Nullable ShardHandshake shardHandshake;
     private @Nullable TransportConnection transport;
     private Loop.Timer timeout = () -> {};
     private boolean ended;
@@ -121,8 +120,8 @@ abstract class HandoverAttempt extends ForwardingEngine implements OutboundConne
         } else if (!url.tls() && !connected.peer().loopback()) {
             fail("a client can be relayed to another machine only over TLS; use amqps URLs for the shards");
         } else {
-            connected.out().writeCharSequence(HandoverFrames.HEADER, US_ASCII);
-            HandoverFrames.write(connected, HandoverFrames.NONCE, nonce);
+            shardHandshake = ShardHandshake.dial(connected::out, Purpose.HANDOVER, service.self(), shard,
+                    NodeProtocolVersions.CURRENT, () -> service.secrets.secretFor(shard));
         }
         return this;
     }
@@ -134,8 +133,29 @@ abstract class HandoverAttempt extends ForwardingEngine implements OutboundConne
 
     @Override
     protected final void handshake(ByteBuf in) {
-        while (!ended && read(in) instanceof Frame frame) {
+        ShardHandshake started = shardHandshake;
+        if (ended || started == null) {
+            return;
+        }
+        if (!started.isComplete()) {
+            authenticate(started, in);
+        }
+        while (!ended && started.isComplete() && read(in) instanceof Frame frame) {
             onFrame(frame.type(), ByteBufUtil.getBytes(frame.body()), requireNonNull(transport));
+        }
+    }
+
+    private void authenticate(ShardHandshake started, ByteBuf in) {
+        boolean responded = started.hasPeerChallenge();
+        try {
+            if (started.read(in)) {
+                HandoverFrames.write(requireNonNull(transport), HandoverFrames.REQUEST, request);
+                request = Unpooled.EMPTY_BUFFER;
+            } else if (!responded && started.hasPeerChallenge()) {
+                setTimeout(TIMEOUT_SECONDS);
+            }
+        } catch (IOException e) {
+            fail(String.valueOf(e.getMessage()));
         }
     }
 
@@ -143,7 +163,7 @@ abstract class HandoverAttempt extends ForwardingEngine implements OutboundConne
         try {
             return HandoverFrames.read(in, MAX_RESPONSE_BYTES);
         } catch (IllegalArgumentException e) {
-            fail("the peer is not a shard");
+            fail("protocol error: " + e.getMessage());
             return null;
         }
     }
@@ -151,20 +171,11 @@ abstract class HandoverAttempt extends ForwardingEngine implements OutboundConne
     private void onFrame(int type, byte[] body, TransportConnection target) {
         if (type == HandoverFrames.UNAVAILABLE) {
             fail(LogSanitizer.sanitize(new String(body, UTF_8), MAX_REASON_CHARACTERS));
-        } else if (type == HandoverFrames.REFUSED && expectedType == HandoverFrames.ACCEPTED) {
+        } else if (type == HandoverFrames.REFUSED) {
             cancel();
             onRefused(new String(body, UTF_8));
-        } else if (type != expectedType
-                || body.length != (type == HandoverFrames.ACCEPTED ? 1 : HandoverFrames.NONCE_BYTES)) {
-            fail("the peer is not a shard");
-        } else if (type == HandoverFrames.NONCE) {
-            String secret = service.secrets.secretFor(shard);
-            expectedType = HandoverFrames.PROOF;
-            expectedProof = HandoverFrames.proof(secret, shard, false, nonce, body);
-            HandoverFrames.write(target, HandoverFrames.PROOF, HandoverFrames.proof(secret, shard, true, nonce, body));
-            setTimeout(TIMEOUT_SECONDS);
-        } else if (type == HandoverFrames.PROOF) {
-            sendRequest(body, target);
+        } else if (type != HandoverFrames.ACCEPTED || body.length != 1) {
+            fail("protocol error: unexpected frame of type " + type);
         } else if (service.isStopping()) {
             fail("shard " + service.self() + " is stopping"); // the announcement of the stop would not cover this relay
         } else if (service.network.unavailable(shard) instanceof String reason) {
@@ -173,16 +184,6 @@ abstract class HandoverAttempt extends ForwardingEngine implements OutboundConne
             ended = true;
             timeout.cancel();
             onAccepted(target, body[0] == 1);
-        }
-    }
-
-    private void sendRequest(byte[] proof, TransportConnection target) {
-        if (MessageDigest.isEqual(proof, expectedProof)) {
-            expectedType = HandoverFrames.ACCEPTED;
-            HandoverFrames.write(target, HandoverFrames.REQUEST, request);
-            request = Unpooled.EMPTY_BUFFER;
-        } else {
-            fail("the peer does not know shards.secret");
         }
     }
 

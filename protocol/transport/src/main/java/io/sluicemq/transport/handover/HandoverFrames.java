@@ -1,11 +1,9 @@
 package io.sluicemq.transport.handover;
 
-import static java.nio.charset.StandardCharsets.UTF_8;
-
 import io.netty.buffer.ByteBuf;
 import io.netty.buffer.Unpooled;
+import io.sluicemq.api.shard.ShardHandshake;
 import io.sluicemq.api.transport.TransportConnection;
-import io.sluicemq.base.CryptoFunctions;
 import io.sluicemq.transport.RelayHeader;
 import org.jspecify.annotations.Nullable;
 
@@ -13,44 +11,34 @@ import org.jspecify.annotations.Nullable;
  * The frames between a client's entry shard and the target shard. Each is a type (1 byte), a length (4) and a body.
  *
  * <pre>
- * entry:  HEADER NONCE         PROOF         REQUEST            the client's bytes
- * target:               NONCE         PROOF           ACCEPTED  the broker's bytes
+ * entry:  handshake REQUEST           the client's bytes
+ * target: handshake         ACCEPTED  the broker's bytes
  * </pre>
  *
- * The entry shard proves the secret first, so a stranger who connects learns nothing from which to guess it. It sends
- * the client's credentials only after the target's proof.
+ * The entry shard sends the client's credentials only after the {@link ShardHandshake} is complete.
  */
 final class HandoverFrames {
 
-    /** The last character is the version. */
-    static final String HEADER = "SLRELAY1";
-
-    static final int NONCE = 1;
-    static final int PROOF = 2;
-
     /** The body is a {@link RelayHeader} and, unless that is a close notice, a {@link HandoverRequest}. */
-    static final int REQUEST = 3;
+    static final int REQUEST = 1;
 
     /** The body is one byte, which is 1 if the connection has passed through a cluster's follower. */
-    static final int ACCEPTED = 4;
+    static final int ACCEPTED = 2;
 
     /** A later attempt may succeed. The body is the reason. */
-    static final int UNAVAILABLE = 5;
+    static final int UNAVAILABLE = 3;
 
     /** The login is not valid at the target. The body is the reason. */
-    static final int REFUSED = 6;
+    static final int REFUSED = 4;
 
     /** Output for a transport that {@linkplain TransportConnection#preservesFrames preserves frames}. */
-    static final int OUTPUT = 7;
+    static final int OUTPUT = 5;
 
     /** Like {@link #OUTPUT}, but the protocol's frame continues. */
-    static final int PARTIAL_OUTPUT = 8;
+    static final int PARTIAL_OUTPUT = 6;
 
     /** Like {@link #PARTIAL_OUTPUT}, for a frame that is valid UTF-8. */
-    static final int PARTIAL_TEXT = 9;
-
-    /** Also the length of a proof. */
-    static final int NONCE_BYTES = 32;
+    static final int PARTIAL_TEXT = 7;
 
     static final int MAX_REQUEST_BYTES = 256 << 10;
 
@@ -93,11 +81,5 @@ final class HandoverFrames {
             client.setFrameIncomplete(frame.type() != OUTPUT, frame.type() == PARTIAL_TEXT);
         }
         return frame != null;
-    }
-
-    /** Covers the role and the target's name, so that a proof is of no use in the other direction or elsewhere. */
-    static byte[] proof(String secret, String target, boolean ofEntry, byte[] entryNonce, byte[] targetNonce) {
-        return CryptoFunctions.hmacSha256(secret.getBytes(UTF_8), entryNonce, targetNonce,
-                (HEADER + " " + ofEntry + " " + target).getBytes(UTF_8));
     }
 }

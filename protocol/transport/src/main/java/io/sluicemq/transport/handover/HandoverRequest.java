@@ -28,7 +28,6 @@ record HandoverRequest(String protocol, String virtualHost, String user, String 
         out.writeInt(channelMax).writeInt(frameMax).writeBoolean(preservesFrames);
     }
 
-    /** Ignores further fields, which a later release may add. */
     static HandoverRequest read(ByteBuf in) {
         return new HandoverRequest(text(in), text(in), text(in), text(in), bytes(in), bytes(in), in.readInt(),
                 in.readInt(), in.readBoolean());

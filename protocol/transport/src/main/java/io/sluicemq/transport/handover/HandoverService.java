@@ -1,10 +1,13 @@
 package io.sluicemq.transport.handover;
 
+import static java.nio.charset.StandardCharsets.US_ASCII;
+
 import io.netty.buffer.ByteBuf;
 import io.sluicemq.api.auth.Authenticator;
 import io.sluicemq.api.link.LinkTlsConfig;
 import io.sluicemq.api.link.OutboundConnector;
 import io.sluicemq.api.shard.ShardDirectory;
+import io.sluicemq.api.shard.ShardHandshake.Purpose;
 import io.sluicemq.api.shard.ShardNetwork;
 import io.sluicemq.api.shard.ShardSecrets;
 import io.sluicemq.api.transport.Protocol;
@@ -26,33 +29,6 @@ import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 import java.util.function.Supplier;
 import java.util.stream.Stream;
-import org.jspecify.annotations.Nullable;
-import org.slf4j.Logger;
-import org.slf4j.LoggerFactory;
-
-import static java.nio.charset.StandardCharsets.US_ASCII;
-
-import io.netty.buffer.ByteBuf;
-import io.sluicemq.api.auth.Authenticator;
-import io.sluicemq.api.link.LinkTlsConfig;
-import io.sluicemq.api.link.OutboundConnector;
-import io.sluicemq.api.shard.ShardDirectory;
-import io.sluicemq.api.shard.ShardNetwork;
-import io.sluicemq.api.shard.ShardSecrets;
-import io.sluicemq.api.transport.Protocol;
-import io.sluicemq.api.transport.ProtocolEngine;
-import io.sluicemq.api.transport.TransportConnection;
-import io.sluicemq.base.LogEvent;
-import io.sluicemq.base.LogRateLimiter;
-import io.sluicemq.base.Loop;
-import io.sluicemq.transport.RelayHeader;
-import java.util.ArrayList;
-import java.util.HashMap;
-import java.util.List;
-import java.util.Map;
-import java.util.concurrent.ConcurrentHashMap;
-import java.util.concurrent.TimeUnit;
-import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -103,7 +79,7 @@ public final class HandoverService implements Protocol, ShardNetwork.Listener {
     private final List<Map<Long, RelayEnd>> relays = new ArrayList<>();
 
     private final LogRateLimiter failureLog = new LogRateLimiter(TimeUnit.SECONDS.toNanos(10));
-    private final LogRateLimiter wrongProofLog = new LogRateLimiter(TimeUnit.SECONDS.toNanos(10));
+    private final LogRateLimiter handshakeLog = new LogRateLimiter(TimeUnit.SECONDS.toNanos(10));
 
     private volatile boolean stopping;
 
@@ -240,9 +216,9 @@ public final class HandoverService implements Protocol, ShardNetwork.Listener {
     }
 
     /** Has its own rate limit, so that an unauthenticated peer cannot suppress the other failures. */
-    void logWrongProof(String address, String reason) {
+    void logFailedHandshake(String address, String reason) {
         LogEvent.SHARD_UNAVAILABLE.log(
-                LOG, wrongProofLog, System.nanoTime(), "Refused a handover from {}: {}", address, reason);
+                LOG, handshakeLog, System.nanoTime(), "Refused a handover from {}: {}", address, reason);
     }
 
     void logFailure(String event, String reason) {
@@ -256,7 +232,7 @@ public final class HandoverService implements Protocol, ShardNetwork.Listener {
 
     @Override
     public Match match(ByteBuf firstBytes) {
-        return Match.of(firstBytes, HandoverFrames.HEADER);
+        return Match.of(firstBytes, Purpose.HANDOVER.header());
     }
 
     @Override
@@ -266,6 +242,6 @@ public final class HandoverService implements Protocol, ShardNetwork.Listener {
 
     @Override
     public byte[] protocolHeader() {
-        return HandoverFrames.HEADER.getBytes(US_ASCII);
+        return Purpose.HANDOVER.header().getBytes(US_ASCII);
     }
 }

@@ -13,16 +13,18 @@ import io.sluicemq.api.auth.Authenticator;
 import io.sluicemq.api.auth.SaslStep;
 import io.sluicemq.api.auth.UserPrincipal;
 import io.sluicemq.api.shard.ShardDirectory.Location;
+import io.sluicemq.api.shard.ShardHandshake;
+import io.sluicemq.api.shard.ShardHandshake.Purpose;
 import io.sluicemq.api.transport.Protocol;
 import io.sluicemq.api.transport.StagedOutput;
 import io.sluicemq.api.transport.TransportConnection;
-import io.sluicemq.base.CryptoFunctions;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
+import io.sluicemq.base.NodeProtocolVersions;
 import io.sluicemq.transport.RelayHeader;
 import io.sluicemq.transport.handover.HandoverFrames.Frame;
 import java.io.IOException;
-import java.security.MessageDigest;
+import java.util.Set;
 import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 
@@ -34,9 +36,7 @@ import org.jspecify.annotations.Nullable;
 final class TargetConnection extends ShardConnection implements HandoverService.RelayEnd, StagedOutput {
 
     private enum Step {
-        HEADER,
-        NONCE,
-        PROOF,
+        HANDSHAKE,
         REQUEST,
         LOGIN,
         ACCEPTED,
@@ -45,10 +45,9 @@ final class TargetConnection extends ShardConnection implements HandoverService.
 
     private record Replay(String virtualHost, Login login) {}
 
-    private final byte[] nonce = CryptoFunctions.randomBytes(HandoverFrames.NONCE_BYTES);
+    private final ShardHandshake shardHandshake;
     private final Loop.Timer timeout;
-    private byte[] entryNonce = {};
-    private Step step = Step.HEADER;
+    private Step step = Step.HANDSHAKE;
     private @Nullable RelayHeader client;
     private @Nullable Replay replay;
     private boolean draining;
@@ -62,6 +61,8 @@ final class TargetConnection extends ShardConnection implements HandoverService.
 
     TargetConnection(HandoverService service, TransportConnection socket) {
         super(service, socket);
+        shardHandshake = ShardHandshake.accept(socket::out, Set.of(Purpose.HANDOVER), service.self(),
+                NodeProtocolVersions.CURRENT, service.secrets::acceptedSecrets);
         timeout = loop().scheduleTimeout(TimeUnit.SECONDS.toNanos(HandoverAttempt.TIMEOUT_SECONDS),
                 this::onHandshakeAborted);
     }
@@ -70,9 +71,8 @@ final class TargetConnection extends ShardConnection implements HandoverService.
 
     @Override
     protected void handshake(ByteBuf in) {
-        if (step == Step.HEADER) {
-            in.skipBytes(HandoverFrames.HEADER.length());
-            step = Step.NONCE;
+        if (step == Step.HANDSHAKE && !verifyShard(in)) {
+            return;
         }
         HandoverRequest request = null;
         try {
@@ -88,17 +88,11 @@ final class TargetConnection extends ShardConnection implements HandoverService.
     }
 
     private int maxFrameBytes() {
-        return step == Step.REQUEST ? HandoverFrames.MAX_REQUEST_BYTES : HandoverFrames.NONCE_BYTES;
+        return step == Step.REQUEST ? HandoverFrames.MAX_REQUEST_BYTES : 0;
     }
 
     private @Nullable HandoverRequest onFrame(int type, ByteBuf body) throws IOException {
-        if (step == Step.NONCE && type == HandoverFrames.NONCE && body.readableBytes() == nonce.length) {
-            step = Step.PROOF;
-            entryNonce = ByteBufUtil.getBytes(body);
-            HandoverFrames.write(socket, HandoverFrames.NONCE, nonce);
-        } else if (step == Step.PROOF && type == HandoverFrames.PROOF) {
-            verify(ByteBufUtil.getBytes(body));
-        } else if (step == Step.REQUEST && type == HandoverFrames.REQUEST
+        if (step == Step.REQUEST && type == HandoverFrames.REQUEST
                 && RelayHeader.read(body) instanceof RelayHeader header) {
             if (!header.closed()) {
                 step = Step.LOGIN;
@@ -113,22 +107,17 @@ final class TargetConnection extends ShardConnection implements HandoverService.
         return null;
     }
 
-    private void verify(byte[] proof) {
-        String secret = service.secrets.acceptedSecrets().stream()
-                .filter(each -> MessageDigest.isEqual(proof, proof(each, true))).findFirst().orElse(null);
-        if (secret != null) {
-            step = Step.REQUEST;
-            socket.authenticated();
-            HandoverFrames.write(socket, HandoverFrames.PROOF, proof(secret, false));
-        } else {
-            String reason = "the URL leads to another shard, or the shards have different values of shards.secret";
-            service.logWrongProof(socket.peer().address(), reason);
-            reject(reason);
+    private boolean verifyShard(ByteBuf in) {
+        try {
+            if (shardHandshake.read(in)) {
+                step = Step.REQUEST;
+                socket.authenticated();
+            }
+        } catch (IOException e) {
+            service.logFailedHandshake(socket.peer().address(), String.valueOf(e.getMessage()));
+            onHandshakeAborted();
         }
-    }
-
-    private byte[] proof(String secret, boolean ofEntry) {
-        return HandoverFrames.proof(secret, service.self(), ofEntry, entryNonce, nonce);
+        return step == Step.REQUEST;
     }
 
     private void authenticate(HandoverRequest request) {

@@ -4,6 +4,8 @@ import io.netty.buffer.ByteBuf;
 import io.netty.buffer.ByteBufUtil;
 import io.netty.buffer.Unpooled;
 import io.sluicemq.api.auth.Authenticator;
+import io.sluicemq.api.shard.ShardHandshake;
+import io.sluicemq.api.shard.ShardHandshake.Purpose;
 import io.sluicemq.api.shard.ShardList;
 import io.sluicemq.api.shard.ShardNetwork;
 import io.sluicemq.api.shard.ShardSecrets;
@@ -52,11 +54,14 @@ import io.netty.buffer.ByteBuf;
 import io.netty.buffer.ByteBufUtil;
 import io.netty.buffer.Unpooled;
 import io.sluicemq.api.auth.Authenticator;
+import io.sluicemq.api.shard.ShardHandshake;
+import io.sluicemq.api.shard.ShardHandshake.Purpose;
 import io.sluicemq.api.shard.ShardList;
 import io.sluicemq.api.shard.ShardNetwork;
 import io.sluicemq.api.shard.ShardSecrets;
 import io.sluicemq.api.transport.ProtocolEngine;
 import io.sluicemq.api.transport.TransportConnection.EntryPoint;
+import io.sluicemq.base.NodeProtocolVersions;
 import io.sluicemq.cluster.health.MemberTable;
 import io.sluicemq.cluster.net.NodeHandler;
 import io.sluicemq.cluster.net.NodePayload;
@@ -86,7 +91,7 @@ import java.util.Set;
 import java.util.UUID;
 import javax.security.auth.x500.X500Principal;
 
-/** The input from other shards before they have proved the secret, and from cluster nodes and standbys. */
+/** The input from other shards, cluster nodes and standbys. */
 final class NodeTargets {
 
     private static final byte[] NONCE = new byte[32];
@@ -99,6 +104,7 @@ final class NodeTargets {
         PrivateMember forwarded = method("management.http.ForwardedHttpCodec", "readRequest");
         return List.of(
                 shardControl("codec-shard-accept", null), shardControl("codec-shard-dial", "b"), shardHandover(),
+                shardFrames(),
                 target("codec-cluster-relay", List.of(relayHeader()), IOException.class,
                         input -> RelayHeader.read(Unpooled.wrappedBuffer(input)) != null),
                 payload("codec-cluster-trunk-greeting", out -> out.writeBytes("SMQT\0\1\0\2\0\1b"),
@@ -144,33 +150,54 @@ final class NodeTargets {
             }
             return null;
         });
-        List<byte[]> seeds = List.of(join(controlFrame(0, "b a"), controlFrame(1, "")), controlFrame(4, "reason"));
+        List<byte[]> seeds =
+                List.of(handshake(dialed == null ? "b a" : ""), handshakeFrame(3, "reason".getBytes(US_ASCII)));
         return target(name, seeds, Void.class, input -> {
             FakeTransportConnection wire = new FakeTransportConnection(ManualLoop.single());
             ProtocolEngine engine = wire.loop().call(() -> {
+                NodeProtocolVersions versions = NodeProtocolVersions.CURRENT;
+                ShardHandshake handshake = dialed == null
+                        ? ShardHandshake.accept(wire::out, Set.of(Purpose.CONTROL), "a", versions,
+                                () -> Set.of("secret"))
+                        : ShardHandshake.dial(wire::out, Purpose.CONTROL, "a", dialed, versions, () -> "secret");
                 try {
-                    return (ProtocolEngine) connection.call(wire, "a", "secret", dialed, handler);
+                    return (ProtocolEngine) connection.call(wire, "a", handshake, handler);
                 } catch (Exception e) {
                     throw new IllegalStateException(e);
                 }
             });
-            return converse(wire, engine, dialed == null ? "SLSHARD1" : "", input);
+            return converse(wire, engine, dialed == null ? Purpose.CONTROL.header() : "", input);
         });
     }
 
-    private static byte[] controlFrame(int type, String text) {
-        return new RawArguments().octet(type).longLong(0).longInt(text.length()).longInt(NONCE.length)
-                .bytes(text.getBytes(US_ASCII)).bytes(NONCE).toBytes();
+    /** Returns a challenge and a wrong proof. */
+    private static byte[] handshake(String names) {
+        byte[] challenge = new RawArguments().bytes(NONCE).longInt(NodeProtocolVersions.CURRENT.encode())
+                .bytes(names.getBytes(US_ASCII)).toBytes();
+        return join(handshakeFrame(1, challenge), handshakeFrame(2, NONCE));
+    }
+
+    private static byte[] handshakeFrame(int type, byte[] body) {
+        return ByteBufUtil.getBytes(Unpooled.buffer().writeByte(type).writeShort(body.length).writeBytes(body));
+    }
+
+    /** The frames that follow the handshake of a control connection. */
+    private static FuzzTarget shardFrames() {
+        PrivateMember readHead = method("shard.control.ControlFrame", "readHead");
+        byte[] seed = new RawArguments().octet(4).longLong(1).longInt(4).longInt(NONCE.length)
+                .bytes("http".getBytes(US_ASCII)).bytes(NONCE).toBytes();
+        return target("codec-shard-frames", List.of(seed), IllegalArgumentException.class,
+                input -> readHead.call(Unpooled.wrappedBuffer(input), 1024) != null);
     }
 
     private static FuzzTarget shardHandover() {
         var network = (ShardNetwork) stub(ShardNetwork.class, (_, _, _) -> new ShardList("a", "a", List.of()));
         var secrets = (ShardSecrets) stub(ShardSecrets.class, (_, _, _) -> Set.of("secret"));
         var service = new HandoverService(List.of(), null, network, null, null, secrets, null);
-        byte[] seed = new RawArguments().octet(1).longString(NONCE).octet(2).longString(NONCE).toBytes();
+        byte[] seed = handshake("b a");
         return new FuzzTarget("codec-shard-handover", List.of(seed), input -> {
             FakeTransportConnection wire = new FakeTransportConnection(ManualLoop.single());
-            return converse(wire, wire.loop().call(() -> service.open(wire)), "SLRELAY1", input);
+            return converse(wire, wire.loop().call(() -> service.open(wire)), Purpose.HANDOVER.header(), input);
         });
     }
 
