@@ -1,19 +1,5 @@
 package io.sluicemq.transport;
 
-import io.netty.buffer.ByteBuf;
-import io.sluicemq.api.link.LinkTlsConfig;
-import io.sluicemq.api.link.LinkUrl;
-import io.sluicemq.api.link.OutboundConnector;
-import io.sluicemq.api.transport.ProtocolEngine;
-import io.sluicemq.api.transport.TransportConnection;
-import io.sluicemq.base.Loop;
-import io.sluicemq.base.LoopOwned;
-import io.sluicemq.base.NodeProtocolVersions;
-import java.io.IOException;
-import java.util.ArrayDeque;
-import java.util.Objects;
-import org.jspecify.annotations.Nullable;
-
 import static java.util.Objects.requireNonNull;
 
 import io.netty.buffer.ByteBuf;
@@ -24,6 +10,8 @@ import io.sluicemq.api.transport.ProtocolEngine;
 import io.sluicemq.api.transport.TransportConnection;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
+import io.sluicemq.base.NodeProtocolVersions;
+import java.io.IOException;
 import java.util.ArrayDeque;
 import java.util.Objects;
 import org.jspecify.annotations.Nullable;

@@ -7,7 +7,6 @@ import com.tngtech.archunit.core.domain.AccessTarget;
 import com.tngtech.archunit.core.domain.JavaClass;
 import com.tngtech.archunit.core.domain.JavaCodeUnit;
 import com.tngtech.archunit.core.domain.JavaCodeUnitAccess;
-import io.sluicemq.api.topology.QueueKind;
 import java.util.Set;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;

@@ -2,7 +2,6 @@ package io.sluicemq.peers;
 
 import static io.sluicemq.peers.ConversionSample.BYTES;
 import static io.sluicemq.peers.ConversionSample.HEADER;
-import static io.sluicemq.peers.ConversionSample.field;
 import static io.sluicemq.peers.ConversionSample.fields;
 import static io.sluicemq.peers.ConversionSample.header;
 import static io.sluicemq.peers.ConversionSample.named;

@@ -1,7 +1,6 @@
 package io.sluicemq.peers;
 
 import static io.sluicemq.peers.ConversionSample.HEADER;
-import static io.sluicemq.peers.ConversionSample.ID;
 import static io.sluicemq.peers.ConversionSample.REPLY_TOPIC;
 import static io.sluicemq.peers.ConversionSample.TIME;
 import static io.sluicemq.peers.ConversionSample.expiryTime;

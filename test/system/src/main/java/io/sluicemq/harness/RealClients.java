@@ -1,12 +1,5 @@
 package io.sluicemq.harness;
 
-import com.rabbitmq.client.ConnectionFactory;
-import io.sluicemq.testkit.TestDeadline;
-import org.eclipse.paho.mqttv5.client.MqttClient;
-import org.eclipse.paho.mqttv5.client.MqttConnectionOptions;
-import org.eclipse.paho.mqttv5.client.persist.MemoryPersistence;
-import org.eclipse.paho.mqttv5.common.MqttException;
-
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import com.rabbitmq.client.ConnectionFactory;

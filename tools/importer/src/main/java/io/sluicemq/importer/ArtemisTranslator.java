@@ -1,23 +1,8 @@
 package io.sluicemq.importer;
 
-import io.sluicemq.api.auth.ListenerProtocol;
-import io.sluicemq.importer.ImportNote.Kind;
-import java.util.ArrayList;
-import java.util.HashMap;
-import java.util.HashSet;
-import java.util.LinkedHashMap;
-import java.util.List;
-import java.util.Map;
-import java.util.Optional;
-import java.util.Set;
-import java.util.function.Consumer;
-import java.util.regex.Pattern;
-import java.util.stream.Collectors;
-import java.util.stream.Stream;
-import org.jspecify.annotations.Nullable;
-
 import static io.sluicemq.importer.ImportedConfig.withoutPrefix;
 
+import io.sluicemq.api.auth.ListenerProtocol;
 import io.sluicemq.importer.ImportNote.Kind;
 import java.util.ArrayList;
 import java.util.HashMap;

@@ -7,6 +7,7 @@ import static io.sluicemq.api.auth.ListenerProtocol.MQTT;
 import static io.sluicemq.api.auth.ListenerProtocol.OPENWIRE;
 import static io.sluicemq.api.auth.ListenerProtocol.STOMP;
 import static io.sluicemq.api.auth.ListenerProtocol.WEBSOCKET;
+
 import io.sluicemq.api.auth.ListenerProtocol;
 import java.util.EnumSet;
 import java.util.List;

@@ -1,5 +1,7 @@
 package io.sluicemq.broker.host;
 
+import static java.util.Objects.requireNonNull;
+
 import io.sluicemq.api.BrokerError.Kind;
 import io.sluicemq.api.admin.Counter;
 import io.sluicemq.api.topology.Ownership;
@@ -28,36 +30,6 @@ import java.util.List;
 import java.util.Set;
 import java.util.function.Predicate;
 import java.util.stream.Collectors;
-import org.jspecify.annotations.Nullable;
-
-import static java.util.Objects.requireNonNull;
-
-import io.sluicemq.api.BrokerError.Kind;
-import io.sluicemq.api.admin.Counter;
-import io.sluicemq.api.topology.Ownership;
-import io.sluicemq.api.topology.QueueKind;
-import io.sluicemq.api.topology.QueueOperation;
-import io.sluicemq.base.Loop;
-import io.sluicemq.base.LoopOwned;
-import io.sluicemq.base.SnapshotRef;
-import io.sluicemq.broker.eventloop.QueueProxy;
-import io.sluicemq.broker.host.TopologyBudget.Named;
-import io.sluicemq.broker.journal.TopologyRecord;
-import io.sluicemq.broker.journal.TopologyRecord.Bound;
-import io.sluicemq.broker.journal.TopologyRecord.ExchangeDeclared;
-import io.sluicemq.broker.observe.metrics.LoopCounters;
-import io.sluicemq.broker.queue.Queue;
-import io.sluicemq.broker.queue.checkpoint.RecoveredMessages;
-import io.sluicemq.broker.recovery.RecoveredQueue;
-import io.sluicemq.broker.recovery.RecoveredVirtualHost;
-import io.sluicemq.broker.routing.Binding;
-import io.sluicemq.broker.routing.Exchange;
-import io.sluicemq.broker.routing.HeapSizeEstimator;
-import io.sluicemq.broker.routing.RoutingTable;
-import io.sluicemq.broker.routing.RoutingTableUpdateResult;
-import java.util.ArrayList;
-import java.util.List;
-import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
 /** Converts a virtual host's topology into the records of a checkpoint, and rebuilds it after recovery. */

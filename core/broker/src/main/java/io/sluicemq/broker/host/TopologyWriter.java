@@ -1,49 +1,5 @@
 package io.sluicemq.broker.host;
 
-import io.sluicemq.api.BrokerError;
-import io.sluicemq.api.BrokerError.Kind;
-import io.sluicemq.api.Callback;
-import io.sluicemq.api.admin.Counter;
-import io.sluicemq.api.auth.UserPrincipal;
-import io.sluicemq.api.topology.Ownership;
-import io.sluicemq.api.topology.QueueKind;
-import io.sluicemq.api.topology.RoutingType;
-import io.sluicemq.api.topology.TopologyOperations.BindingSpec;
-import io.sluicemq.api.topology.TopologyOperations.ExchangeSpec;
-import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
-import io.sluicemq.api.topology.TopologyOperations.QueueStatus;
-import io.sluicemq.base.LoopOwned;
-import io.sluicemq.base.SnapshotRef;
-import io.sluicemq.base.resource.Holder;
-import io.sluicemq.base.resource.Share;
-import io.sluicemq.broker.eventloop.CrossLoopCallback;
-import io.sluicemq.broker.eventloop.LoopContext;
-import io.sluicemq.broker.eventloop.QueueProxy;
-import io.sluicemq.broker.host.TopologyBudget.Named;
-import io.sluicemq.broker.journal.TopologyRecord;
-import io.sluicemq.broker.journal.TopologyRecord.Bound;
-import io.sluicemq.broker.journal.TopologyRecord.ExchangeDeclared;
-import io.sluicemq.broker.queue.Queue;
-import io.sluicemq.broker.queue.context.QueueDefinition;
-import io.sluicemq.broker.recovery.RecoveredQueue;
-import io.sluicemq.broker.routing.Binding;
-import io.sluicemq.broker.routing.BindingFilter;
-import io.sluicemq.broker.routing.Exchange;
-import io.sluicemq.broker.routing.ExchangeType;
-import io.sluicemq.broker.routing.HeapSizeEstimator;
-import io.sluicemq.broker.routing.RouteFilter;
-import io.sluicemq.broker.routing.RoutingArguments;
-import io.sluicemq.broker.routing.RoutingTable;
-import io.sluicemq.broker.routing.RoutingTableUpdateResult;
-import io.sluicemq.broker.settings.QueueSettings;
-import io.sluicemq.broker.settings.options.QueueOptions;
-import java.util.List;
-import java.util.Map;
-import java.util.Objects;
-import java.util.function.Predicate;
-import java.util.function.Supplier;
-import org.jspecify.annotations.Nullable;
-
 import static java.util.Objects.requireNonNull;
 
 import io.sluicemq.api.BrokerError;
@@ -86,6 +42,7 @@ import io.sluicemq.broker.settings.options.QueueOptions;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.function.Predicate;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 

@@ -1,19 +1,5 @@
 package io.sluicemq.transport.websocket;
 
-import io.netty.buffer.ByteBuf;
-import io.netty.buffer.Unpooled;
-import io.sluicemq.api.transport.Protocol;
-import io.sluicemq.api.transport.ProtocolEngine;
-import io.sluicemq.api.transport.TransportConnection;
-import io.sluicemq.base.LogEvent;
-import io.sluicemq.base.Loop;
-import io.sluicemq.base.LoopOwned;
-import io.sluicemq.transport.ProtocolFilter;
-import java.util.Objects;
-import org.jspecify.annotations.Nullable;
-import org.slf4j.Logger;
-import org.slf4j.LoggerFactory;
-
 import static java.nio.charset.StandardCharsets.ISO_8859_1;
 
 import io.netty.buffer.ByteBuf;
@@ -24,6 +10,7 @@ import io.sluicemq.api.transport.TransportConnection;
 import io.sluicemq.base.LogEvent;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
+import io.sluicemq.transport.ProtocolFilter;
 import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;

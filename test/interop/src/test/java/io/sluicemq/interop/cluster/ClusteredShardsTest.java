@@ -1,22 +1,5 @@
 package io.sluicemq.interop.cluster;
 
-import io.sluicemq.adminclient.AdminSocketClient;
-import io.sluicemq.harness.EmbeddedCluster;
-import io.sluicemq.harness.StompClient;
-import io.sluicemq.interop.contract.LoginCheck;
-import io.sluicemq.testkit.TestDeadline;
-import java.net.Socket;
-import java.nio.file.Path;
-import java.util.List;
-import java.util.Map;
-import org.junit.jupiter.api.AfterAll;
-import org.junit.jupiter.api.BeforeAll;
-import org.junit.jupiter.api.Tag;
-import org.junit.jupiter.api.Test;
-import org.junit.jupiter.api.io.TempDir;
-import org.junit.jupiter.params.ParameterizedTest;
-import org.junit.jupiter.params.provider.MethodSource;
-
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
@@ -29,6 +12,7 @@ import io.sluicemq.testkit.TestDeadline;
 import java.net.Socket;
 import java.nio.file.Path;
 import java.util.List;
+import java.util.Map;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Tag;

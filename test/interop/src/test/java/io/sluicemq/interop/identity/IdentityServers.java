@@ -3,7 +3,6 @@ package io.sluicemq.interop.identity;
 import com.unboundid.ldap.sdk.LDAPConnection;
 import com.unboundid.ldap.sdk.LDAPException;
 import io.sluicemq.testkit.FreePorts;
-import io.sluicemq.testkit.TestCertificates;
 import io.sluicemq.testkit.TestDeadline;
 import java.io.IOException;
 import java.io.InputStream;

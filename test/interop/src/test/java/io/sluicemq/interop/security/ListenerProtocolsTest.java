@@ -3,6 +3,7 @@ package io.sluicemq.interop.security;
 import static java.nio.charset.StandardCharsets.US_ASCII;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
 import io.sluicemq.harness.BrokerWarningLog;
 import io.sluicemq.harness.EmbeddedBroker;
 import io.sluicemq.harness.EmbeddedCluster;

@@ -4,7 +4,6 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.rabbitmq.client.AMQP;
-import com.rabbitmq.client.Connection;
 import com.sun.net.httpserver.HttpServer;
 import io.sluicemq.bench.BenchCommand;
 import io.sluicemq.harness.StompClient;

@@ -1,37 +1,5 @@
 package io.sluicemq.broker.queue.checkpoint;
 
-import io.sluicemq.api.message.Message;
-import io.sluicemq.api.message.MessageCapacityCharge;
-import io.sluicemq.base.SteadyClock;
-import io.sluicemq.broker.journal.BrokerJournal;
-import io.sluicemq.broker.journal.CommitRecord;
-import io.sluicemq.broker.journal.DeadLetterMark;
-import io.sluicemq.broker.journal.MalformedRecordException;
-import io.sluicemq.broker.journal.QueueUpdateRecord;
-import io.sluicemq.broker.queue.entry.QueueEntry;
-import io.sluicemq.broker.queue.index.IndexBlock;
-import io.sluicemq.broker.queue.index.IndexBlockCodec;
-import io.sluicemq.broker.queue.index.IndexEntry;
-import io.sluicemq.broker.queue.index.PagedIndex;
-import io.sluicemq.broker.queue.index.ScheduledMessage;
-import io.sluicemq.broker.settings.options.QueueOptions;
-import io.sluicemq.store.JournalReplayVisitor;
-import io.sluicemq.store.RecordSource;
-import java.nio.ByteBuffer;
-import java.util.ArrayList;
-import java.util.HashMap;
-import java.util.List;
-import java.util.Map;
-import java.util.Set;
-import java.util.function.Consumer;
-import java.util.function.LongConsumer;
-import java.util.function.LongPredicate;
-import java.util.function.LongUnaryOperator;
-import java.util.stream.IntStream;
-import java.util.stream.Stream;
-import org.agrona.collections.LongHashSet;
-import org.jspecify.annotations.Nullable;
-
 import static java.util.Objects.requireNonNull;
 
 import io.sluicemq.api.message.Message;
@@ -41,6 +9,7 @@ import io.sluicemq.broker.journal.BrokerJournal;
 import io.sluicemq.broker.journal.CommitRecord;
 import io.sluicemq.broker.journal.DeadLetterMark;
 import io.sluicemq.broker.journal.MalformedRecordException;
+import io.sluicemq.broker.journal.QueueUpdateRecord;
 import io.sluicemq.broker.queue.entry.QueueEntry;
 import io.sluicemq.broker.queue.index.IndexBlock;
 import io.sluicemq.broker.queue.index.IndexBlockCodec;

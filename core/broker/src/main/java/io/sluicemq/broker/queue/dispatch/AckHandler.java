@@ -1,6 +1,7 @@
 package io.sluicemq.broker.queue.dispatch;
 
 import static java.util.Objects.requireNonNull;
+
 import io.sluicemq.api.Completion;
 import io.sluicemq.api.admin.Counter;
 import io.sluicemq.api.consumer.Delivery.Outcome;
