@@ -1,5 +1,6 @@
 package io.sluicemq.api.auth;
 
+import io.sluicemq.base.ImmutableCopy;
 import java.util.List;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;
@@ -21,7 +22,7 @@ public record LoginPolicy(
 
     public LoginPolicy {
         mechanisms = List.copyOf(mechanisms);
-        protocols = Set.copyOf(protocols);
+        protocols = ImmutableCopy.ofSet(protocols);
     }
 
     /** Returns whether a peer may use a protocol. Those between nodes are exempt, because they prove a secret. */

@@ -2,6 +2,7 @@ package io.sluicemq.metadata.config.listener;
 
 import io.sluicemq.api.auth.ListenerProtocol;
 import io.sluicemq.api.auth.LoginPolicy;
+import io.sluicemq.base.ImmutableCopy;
 import io.sluicemq.base.option.ConfigValues;
 import io.sluicemq.base.option.HostPort;
 import io.sluicemq.transport.ClientPolicy;
@@ -16,7 +17,7 @@ public record ListenerConfig(String name, HostPort address, @Nullable TlsConfig 
         var login = new LoginPolicy(section.find(ListenerConfigKeys.ANONYMOUS_USER).orElse(null),
                 section.get(ListenerConfigKeys.SASL_MECHANISMS), section.get(ListenerConfigKeys.IGNORE_CREDENTIALS),
                 section.find(ListenerConfigKeys.ANONYMOUS_PASSWORD).orElse(null),
-                Set.copyOf(section.get(ListenerConfigKeys.PROTOCOLS)));
+                ImmutableCopy.ofSet(section.get(ListenerConfigKeys.PROTOCOLS)));
         return new ListenerConfig(
                 name, address, tls, new ClientPolicy(login, section.get(ListenerConfigKeys.TRUSTED_PROXIES)));
     }
