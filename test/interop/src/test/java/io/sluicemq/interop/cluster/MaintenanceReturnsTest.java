@@ -14,8 +14,6 @@ import io.sluicemq.testkit.TestDeadline;
 import jakarta.jms.Connection;
 import jakarta.jms.JMSException;
 import jakarta.jms.Session;
-import java.net.InetAddress;
-import java.net.Socket;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
@@ -23,7 +21,7 @@ import java.util.Map;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.IntStream;
-import org.apache.activemq.ActiveMQConnectionFactory;
+import org.apache.activemq.ActiveMQConnection;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.BeforeEach;
@@ -146,6 +144,12 @@ class MaintenanceReturnsTest {
         }
     }
 
+    private static Connection connectWithoutRedelivery() throws Exception {
+        var connection = (ActiveMQConnection) JmsLibrary.OPENWIRE.connect(cluster.port("c"), false);
+        connection.getRedeliveryPolicy().setMaximumRedeliveries(0);
+        return connection;
+    }
+
     private static void closeDisconnected(Connection connection) {
         try {
             connection.close();
@@ -154,13 +158,13 @@ class MaintenanceReturnsTest {
         }
     }
 
-    private static Socket receiveWithStomp(String queue) throws Exception {
-        Socket socket = cluster.closing(new Socket(InetAddress.getLoopbackAddress(), cluster.port("b")));
+    private static StompClient receiveWithStomp(String queue) throws Exception {
         StompClient client =
-                cluster.closing(new StompClient(socket, TestDeadline.DURATION, "login", "guest", "passcode", "guest"));
+                cluster.closing(new StompClient(cluster.port("b"), TestDeadline.DURATION, "login", "guest", "passcode",
+                        "guest"));
         client.subscribe("s", "/amq/queue/" + queue, "ack", "client-individual");
         client.receive("s");
-        return socket;
+        return client;
     }
 
     @Test
@@ -184,9 +188,7 @@ class MaintenanceReturnsTest {
             throws Exception {
         String queue = "skipped-" + restarts;
         fill(queue, -1, 1_000);
-        var factory = new ActiveMQConnectionFactory("guest", "guest", "tcp://127.0.0.1:" + cluster.port("c"));
-        factory.getRedeliveryPolicy().setMaximumRedeliveries(0);
-        try (Connection connection = factory.createConnection()) {
+        try (Connection connection = connectWithoutRedelivery()) {
             connection.start();
             Session session = connection.createSession(true, Session.SESSION_TRANSACTED);
             var wanted = session.createTextMessage();
@@ -204,7 +206,7 @@ class MaintenanceReturnsTest {
             lead("b");
         }
 
-        try (Connection connection = factory.createConnection()) {
+        try (Connection connection = connectWithoutRedelivery()) {
             connection.start();
             Session session = connection.createSession(true, Session.SESSION_TRANSACTED);
             var consumer = session.createConsumer(session.createQueue(queue));
