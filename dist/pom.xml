@@ -100,6 +100,10 @@
                 <goals>
                   <goal>makeBom</goal>
                 </goals>
+                <configuration>
+                  <!-- By default, the plugin skips a module that is not deployed, such as this one. -->
+                  <skipNotDeployed>false</skipNotDeployed>
+                </configuration>
               </execution>
             </executions>
           </plugin>
