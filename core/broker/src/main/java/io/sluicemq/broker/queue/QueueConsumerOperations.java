@@ -137,6 +137,11 @@ public final class QueueConsumerOperations {
 
     /** Removes a consumer; its deliveries stay unsettled. */
     public void cancel(QueueConsumer consumer) {
+        cancel(consumer, false);
+    }
+
+    /** Like {@link #cancel(QueueConsumer)}; see {@link ConnectionIdentity#isInterrupted} for {@code interrupted}. */
+    public void cancel(QueueConsumer consumer, boolean interrupted) {
         queue.loop().assertCurrent();
         if (!queue.consumers().remove(consumer)) {
             consumer.end();
@@ -153,9 +158,10 @@ public final class QueueConsumerOperations {
         if (!queue.consumers().hasLocal()) {
             queue.throttle().release();
         }
-        // A freeze and a stop of the broker close consumers that will return for their messages.
+        // A freeze and a stop of the broker or of a relay close consumers that will return for their messages.
         if (delete || !queue.consumers().hasLocal() && consumer.isLocal() && queue.options().autoDelete()
-                && hadConsumers && !(queue.durable() && queue.isFrozen()) && !queue.host().isStopping()) {
+                && hadConsumers && !(queue.durable() && (interrupted || queue.isFrozen()))
+                && !queue.host().isStopping()) {
             queue.remove();
             return;
         }

@@ -58,8 +58,9 @@ final class ConsumerProxy implements ConsumerHandle, QueueConsumer.Owner {
     @Override
     public void cancel(Callback<@Nullable Void> callback) {
         session.consumers().removeConsumer(this);
+        boolean interrupted = session.isInterrupted();
         session.runOn(proxy, callback, (Queue queue, CrossLoopCallback<@Nullable Void> response) -> {
-            queue.consumers().cancel(consumer);
+            queue.consumers().cancel(consumer, interrupted);
             if (queue.isRemoved()) {
                 // The queue was auto-deleted; respond only after the routing table reflects that.
                 consumer.afterDeliveries(() -> session.host().respondAfterRemoval(queue.loop(), response, null));

@@ -144,6 +144,28 @@ class MaintenanceReturnsTest {
         }
     }
 
+    /** The consumer uses the follower b, and the leader is a. */
+    @ParameterizedTest
+    @ValueSource(strings = {"a", "b"})
+    void shouldKeepADurableAutoDeleteQueueWhenANodeStops(String node) throws Exception {
+        String queue = "auto-delete-" + node;
+        Channel before = cluster.connect("b").createChannel();
+        before.queueDeclare(queue, true, false, true, null);
+        before.confirmSelect();
+        before.basicPublish("", queue, MessageProperties.PERSISTENT_TEXT_PLAIN, "kept".getBytes(UTF_8));
+        before.waitForConfirmsOrDie(TestDeadline.MILLIS);
+        prefetch(before, queue, 1);
+
+        restart(node);
+
+        Channel after = cluster.connect("c").createChannel();
+        assertThat(prefetch(after, queue, 1)).containsExactly("kept");
+        after.close();
+        await().atMost(TestDeadline.DURATION).untilAsserted(() -> assertThatThrownBy(
+                () -> after.getConnection().createChannel().queueDeclarePassive(queue)).rootCause()
+                .hasMessageContaining("404"));
+    }
+
     private static Connection connectWithoutRedelivery() throws Exception {
         var connection = (ActiveMQConnection) JmsLibrary.OPENWIRE.connect(cluster.port("c"), false);
         connection.getRedeliveryPolicy().setMaximumRedeliveries(0);
