@@ -10,7 +10,7 @@ from collections import Counter
 from pathlib import Path
 
 import wildfly_configuration
-from harness import HERE, expect
+from harness import HERE, WORKLOAD_SECONDS, expect
 from scenario import WORKERS, WorkerScenario
 
 CACHE = Path(os.environ.get("XDG_CACHE_HOME") or Path.home() / ".cache") / "sluicemq-frameworks"
@@ -194,7 +194,7 @@ class WildFly(WorkerScenario):
             expect(" ERROR " not in log, f"{worker} logged an error")
             return text in log
 
-        self.environment.wait_for(f"'{text}' in the log of {worker}", has_logged, True, timeout=240)
+        self.environment.wait_for(f"'{text}' in the log of {worker}", has_logged, True, timeout=WORKLOAD_SECONDS)
 
     def check_restart(self):
         self.hold.touch()

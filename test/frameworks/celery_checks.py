@@ -12,7 +12,7 @@ import traceback
 from celery import Celery
 from celery.signals import worker_ready
 
-TIMEOUT = 30
+TIMEOUT = int(os.environ["TEST_DEADLINE_SECONDS"])
 WORKER = "checks@localhost"
 
 app = Celery("celery_checks", broker=f"amqp://guest:guest@{os.environ['BROKER']}//", backend="rpc://")
@@ -157,7 +157,7 @@ def main():
             pass_fds=[announce], stdout=log, stderr=log, start_new_session=True)
         os.close(announce)
         try:
-            started = select.select([ready], [], [], 2 * TIMEOUT)[0] and os.read(ready, 1)
+            started = select.select([ready], [], [], TIMEOUT)[0] and os.read(ready, 1)
             print("ok  " if started else "FAIL", "celery: worker starts", flush=True)
             if started and run_checks(worker):
                 return 0

@@ -7,12 +7,15 @@ import random
 import shutil
 import socket
 import subprocess
+import sys
 import time
 import urllib.request
 from pathlib import Path
 
+sys.path.append(str(Path(__file__).resolve().parents[1] / "testkit"))
+from deadline import DEADLINE_SECONDS, WORKLOAD_SECONDS
+
 HERE = Path(__file__).resolve().parent
-TIMEOUT_SECONDS = 90
 
 
 class CheckFailed(Exception):
@@ -63,7 +66,8 @@ class Environment:
         print(f"ok   {self.name}: {check}", flush=True)
 
     def variables(self, **more):
-        return {**os.environ, "BROKER": f"127.0.0.1:{self.port}", "PYTHONDONTWRITEBYTECODE": "1", **more}
+        return {**os.environ, "BROKER": f"127.0.0.1:{self.port}", "PYTHONDONTWRITEBYTECODE": "1",
+                "TEST_DEADLINE_SECONDS": str(DEADLINE_SECONDS), **more}
 
     def start(self, name, command, **variables):
         with open(self.directory / f"{name}.log", "a") as log:
@@ -78,7 +82,7 @@ class Environment:
 
     def run(self, command, **variables):
         """Runs a program that prints its own results."""
-        status = subprocess.run(command, cwd=self.directory, env=self.variables(**variables), timeout=600).returncode
+        status = subprocess.run(command, cwd=self.directory, env=self.variables(**variables), timeout=WORKLOAD_SECONDS).returncode
         expect(status == 0, f"{Path(command[0]).name} exited with status {status}")
 
     def log(self, name):
@@ -90,7 +94,7 @@ class Environment:
         self.broker_starts += 1
         self.wait_for("the broker's starts", lambda: self.log("broker").count("SluiceMQ ready"), self.broker_starts)
 
-    def wait_for(self, subject, observe, expected, interval=0.2, timeout=TIMEOUT_SECONDS):
+    def wait_for(self, subject, observe, expected, interval=0.2, timeout=DEADLINE_SECONDS):
         deadline = time.monotonic() + timeout
         while (actual := observe()) != expected:
             for name, process in self.processes.items():
@@ -103,7 +107,7 @@ class Environment:
             f"http://127.0.0.1:{self.http_port}/api/{path}", None if body is None else json.dumps(body).encode(),
             {"Authorization": "Basic " + base64.b64encode(b"guest:guest").decode(), "Content-Type": "application/json"},
             method=method)
-        with urllib.request.urlopen(request, timeout=TIMEOUT_SECONDS) as response:
+        with urllib.request.urlopen(request, timeout=DEADLINE_SECONDS) as response:
             return json.loads(response.read() or "null")
 
     def queues(self, field):

@@ -7,7 +7,7 @@ import shutil
 import subprocess
 import sys
 
-from support import ROOT, SMALL_JVM, Workspace, free_port, http, require, run, wait_until
+from support import DEADLINE_SECONDS, ROOT, SMALL_JVM, Workspace, free_port, http, require, run, wait_until
 
 
 def main():
@@ -25,7 +25,7 @@ def main():
         (workspace.path / "broker.yaml").write_text(json.dumps(config))
         workspace.start("broker", launcher, "serve", "--config", "broker.yaml", env={**os.environ, "JAVA_OPTS": SMALL_JVM})
         url = f"http://127.0.0.1:{port}"
-        wait_until("the broker is ready", lambda: http(url + "/health/ready"), 120)
+        wait_until("the broker is ready", lambda: http(url + "/health/ready"), DEADLINE_SECONDS)
         return subprocess.call(["node", "check.mjs", url])
 
 

@@ -9,9 +9,9 @@ import sys
 from pathlib import Path
 from urllib.parse import unquote, urlsplit
 
-ROOT = Path(__file__).resolve().parents[2]
+from support import DEADLINE_SECONDS, ROOT
+
 SITE = ROOT / "target/site"
-TIMEOUT_SECONDS = 120
 # Names, an incomplete word and a misspelled one, each of which must find its page.
 SEARCHES = {
     "SluiceMQDiskFilling": "guides/runbook.md",
@@ -55,7 +55,7 @@ def start_browser():
 
 
 def wait_for(browser, condition, message):
-    return WebDriverWait(browser, TIMEOUT_SECONDS, poll_frequency=0.05).until(lambda _: condition(), message)
+    return WebDriverWait(browser, DEADLINE_SECONDS, poll_frequency=0.05).until(lambda _: condition(), message)
 
 
 def expect(browser, url, selector, count):

@@ -15,7 +15,7 @@ import pika
 import yaml
 
 from containers import build_base, build_image, buildah, create_container, enter_private_network, new_network, unpack_release
-from support import ROOT, SMALL_JVM, Workspace, check, http, kill, require, run, wait_until
+from support import DEADLINE_SECONDS, ROOT, SMALL_JVM, WORKLOAD_SECONDS, Workspace, check, http, kill, require, run, wait_until
 
 # The target of the Dockerfile for each image. The default target has no name.
 IMAGES = {"rabbitmq": "for-rabbitmq", "apache/activemq-artemis": "for-artemis", "sluicemq": ""}
@@ -80,7 +80,7 @@ class Container:
             return self.is_healthy() if "healthcheck" in self.service else re.search(".*Server startup complete.*", self.log())
         wait_until(f"{self.id} is ready", ready)
         for port in self.service.get("ports", []):
-            socket.create_connection((self.address, int(port.split(":")[-1])), 30).close()
+            socket.create_connection((self.address, int(port.split(":")[-1])), DEADLINE_SECONDS).close()
         return self
 
     def stop(self):
@@ -89,7 +89,7 @@ class Container:
             with contextlib.suppress(OSError):  # a process may have ended
                 if pathlib.Path(f"/proc/{pid}/comm").read_text() == "java\n":
                     os.kill(int(pid), signal.SIGTERM)
-        return self.process.wait(300)
+        return self.process.wait(WORKLOAD_SECONDS)
 
     def restart(self):
         kill(self.process)
@@ -120,7 +120,7 @@ def up(workspace, name):
         check(f"{first.id} is unhealthy before it starts", not first.is_healthy())
     first.start().await_ready()
     for job in others:
-        check(f"{job.id} succeeds", job.start().process.wait(300) == 0, job.log())
+        check(f"{job.id} succeeds", job.start().process.wait(WORKLOAD_SECONDS) == 0, job.log())
         job.remove()
     return first
 
@@ -133,7 +133,7 @@ def publish(connection, exchange, key):
 
 def receive(connection, queue):
     with connection, connection.channel() as channel:
-        return next(channel.consume(queue, auto_ack=True, inactivity_timeout=60))[2]
+        return next(channel.consume(queue, auto_ack=True, inactivity_timeout=DEADLINE_SECONDS))[2]
 
 
 def exchange_bytes(address, port, request, expected):
@@ -284,7 +284,7 @@ def check_testcontainers(workspace):
     (directory / "custom.conf").write_text("mqtt.exchange = devices\n")
     broker.environment["RABBITMQ_ENABLED_PLUGINS"] = "rabbitmq_mqtt"
     check("a setting that changes delivery stops the container",
-          broker.start().process.wait(300) == 2 and "custom.conf:1: unsupported: mqtt.exchange" in broker.log(), broker.log())
+          broker.start().process.wait(WORKLOAD_SECONDS) == 2 and "custom.conf:1: unsupported: mqtt.exchange" in broker.log(), broker.log())
     return broker
 
 

@@ -15,6 +15,9 @@ import sys
 import time
 import urllib.request
 
+sys.path.append(str(pathlib.Path(__file__).resolve().parents[1] / "testkit"))
+from deadline import DEADLINE_SECONDS, WORKLOAD_SECONDS
+
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 CACHE = pathlib.Path(os.environ.get("XDG_CACHE_HOME", pathlib.Path.home() / ".cache"))
 SMALL_JVM = "-Xmx256m -XX:TieredStopAtLevel=1 -XX:+UseSerialGC"
@@ -52,7 +55,7 @@ def http(url, method="GET", body=None, login=None, tls=None):
     if login:
         request.add_header("Authorization", "Basic " + base64.b64encode(login.encode()).decode())
     opener = urllib.request.build_opener(urllib.request.ProxyHandler({}), urllib.request.HTTPSHandler(context=tls))
-    with opener.open(request, timeout=120) as response:
+    with opener.open(request, timeout=DEADLINE_SECONDS) as response:
         return json.loads(response.read() or "{}")
 
 
@@ -62,7 +65,7 @@ def check(description, passed, details=""):
     print(time.strftime("%T"), "ok:", description, flush=True)
 
 
-def wait_until(description, condition, seconds=420):
+def wait_until(description, condition, seconds=WORKLOAD_SECONDS):
     deadline, result, error = time.monotonic() + seconds, None, ""
     while not result and time.monotonic() < deadline:
         time.sleep(0.5)

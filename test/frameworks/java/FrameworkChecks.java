@@ -8,7 +8,7 @@ import org.awaitility.Awaitility;
 
 /** Runs one framework's checks and prints a line for each. Arguments: the framework, the AMQP URL and the HTTP URL. */
 public final class FrameworkChecks {
-    static final long TIMEOUT_MILLIS = 30_000;
+    static final long TIMEOUT_MILLIS = 1000 * Long.parseLong(System.getenv("TEST_DEADLINE_SECONDS"));
 
     private static boolean failed;
 

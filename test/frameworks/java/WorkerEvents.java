@@ -14,7 +14,7 @@ import java.util.function.UnaryOperator;
 
 /** The events and commands of scenario.py, for Java applications. */
 final class WorkerEvents {
-    static final long REPLY_TIMEOUT_MILLIS = 60_000;
+    static final long REPLY_TIMEOUT_MILLIS = 1000 * Long.parseLong(System.getenv("TEST_DEADLINE_SECONDS"));
 
     private WorkerEvents() {}
 

@@ -26,7 +26,7 @@ public class OlderJavaApplication {
     static ConnectionFactory factory(String uri) throws Exception {
         var factory = new ConnectionFactory();
         factory.setUri(uri);
-        factory.setHandshakeTimeout(120_000);
+        factory.setHandshakeTimeout(1000 * Integer.parseInt(System.getenv("TEST_DEADLINE_SECONDS")));
         return factory;
     }
 

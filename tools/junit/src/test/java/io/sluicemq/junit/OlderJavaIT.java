@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
+import io.sluicemq.testkit.TestDeadline;
 import java.io.File;
 import java.io.IOException;
 import java.net.URI;
@@ -124,6 +125,7 @@ class OlderJavaIT {
         ProcessBuilder builder = new ProcessBuilder(command).redirectError(ProcessBuilder.Redirect.appendTo(
                 new File("target", "older-java.log")));
         builder.environment().put("SLUICEMQ_JAVA_HOME", brokerJava);
+        builder.environment().put("TEST_DEADLINE_SECONDS", Integer.toString(TestDeadline.SECONDS));
         Process process = builder.start();
         started.add(process.toHandle());
         return process;
