@@ -218,7 +218,8 @@ class TcpListenerIT {
 
     @Test
     void shouldRespondToAnUnknownProtocolRegardlessOfInputSize() throws Exception {
-        listen(OPTIONS, StubProtocol.echo());
+        // Both timeouts outlast the deadline, so only an immediate half-close can end the stream.
+        listen(OPTIONS.withTimeouts(TestDeadline.WHOLE_TEST, TestDeadline.WHOLE_TEST), StubProtocol.echo());
         Socket socket = connect();
         socket.getOutputStream().write(new byte[50_000]);
         assertThat(socket.getInputStream().readAllBytes()).isEqualTo("speak ECHO".getBytes(US_ASCII));
