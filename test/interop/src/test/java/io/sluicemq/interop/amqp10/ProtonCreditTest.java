@@ -19,6 +19,7 @@ import io.sluicemq.interop.lab.InteropFixture;
 import io.sluicemq.interop.lab.Spec;
 import io.sluicemq.server.AddressOptions;
 import io.sluicemq.testkit.TestDeadline;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
@@ -176,7 +177,12 @@ class ProtonCreditTest {
         lab.limit(AddressOptions.match(full).maxSizeMessages(10).fullPolicy(AddressFullPolicy.BLOCK));
         Connection connection = ProtonClient.connect(lab);
         Sender sender = connection.openSender(full, new SenderOptions().sendTimeout(QUIET_MILLIS));
-        send(sender, numbers(1, 10));
+        for (String text : numbers(1, 10)) {
+            // Unlike send, trySend does not require the credit to arrive within the short timeout.
+            await().pollDelay(Duration.ZERO)
+                    .until(() -> sender.trySend(Message.create(text).durable(true)), each -> each != null)
+                    .awaitAccepted(TestDeadline.MILLIS, TimeUnit.MILLISECONDS);
+        }
         assertThatThrownBy(() -> sender.send(Message.create("too early")))
                 .isInstanceOf(ClientSendTimedOutException.class);
         assertThat(sender.trySend(Message.create("too early"))).isNull();
