@@ -20,8 +20,8 @@ import java.util.List;
 import java.util.Map;
 import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ExecutionException;
 import java.util.concurrent.LinkedBlockingQueue;
-import java.util.concurrent.TimeUnit;
 import java.util.stream.LongStream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Tag;
@@ -395,7 +395,7 @@ class FullDiskTest {
             assertThat(ended).succeedsWithin(TestDeadline.SECONDS, SECONDS)
                     .satisfies(signal -> assertThat(((AMQP.Connection.Close) signal.getReason()).getReplyCode())
                             .isEqualTo(AMQP.CONNECTION_FORCED));
-            assertThat(publisher.done).failsWithin(TestDeadline.SECONDS, TimeUnit.SECONDS);
+            assertThat(publisher.done).failsWithin(TestDeadline.DURATION).withThrowableOfType(ExecutionException.class);
             confirmed = publisher.confirmedBelow;
             assertThat(Files.readAllLines(log())).anyMatch(line -> line.contains("ERROR")
                     && line.contains("Stopping the broker because the journal failed: "));
