@@ -17,6 +17,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
@@ -30,6 +31,7 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.api.parallel.ResourceLock;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
@@ -41,6 +43,7 @@ class ReplicationIT {
     private static final String VOTE_RECEIVED = "RaftServerImpl.requestVote";
     private static final String ELECTION_REQUESTED = "RaftServerImpl.startLeaderElection";
 
+    private final List<String> injections = new ArrayList<>();
     private LocalNodes nodes;
     private LocalNodes.Node a;
     private LocalNodes.Node b;
@@ -57,8 +60,13 @@ class ReplicationIT {
     @AfterEach
     void stop() {
         nodes.close();
-        CodeInjectionForTesting.remove(VOTE_RECEIVED);
-        CodeInjectionForTesting.remove(ELECTION_REQUESTED);
+        injections.forEach(CodeInjectionForTesting::remove);
+    }
+
+    /** The hooks of Ratis are global and the tests run concurrently, so a test removes only its own. */
+    private void inject(String hook, CodeInjectionForTesting.Code code) {
+        injections.add(hook);
+        CodeInjectionForTesting.put(hook, code);
     }
 
     private void formCluster() throws IOException {
@@ -264,7 +272,7 @@ class ReplicationIT {
         formCluster();
         String target = b.identity().memberId();
         var requests = new AtomicInteger();
-        CodeInjectionForTesting.put(ELECTION_REQUESTED, (member, _, _) -> {
+        inject(ELECTION_REQUESTED, (member, _, _) -> {
             if (member.toString().equals(target) && requests.incrementAndGet() == 1) {
                 throw new IllegalStateException("the first election does not start");
             }
@@ -280,11 +288,16 @@ class ReplicationIT {
 
     @ParameterizedTest(name = "pre-vote: {0}")
     @ValueSource(booleans = {false, true})
+    @ResourceLock(VOTE_RECEIVED)
     void shouldElectALeaderAlthoughAVoteTakesLongerThanTheTimeout(boolean preVote) throws IOException {
         formCluster();
+        List<String> voters = List.of(a.identity().memberId(), b.identity().memberId());
         List.of(c, b, a).forEach(LocalNodes.Node::crash);
         // Unlike a pre-vote, a vote request carries a new term.
-        CodeInjectionForTesting.put(VOTE_RECEIVED, (voter, _, arguments) -> {
+        inject(VOTE_RECEIVED, (voter, _, arguments) -> {
+            if (!voters.contains(voter.toString())) {
+                return true;
+            }
             long known = nodes.get(MemberIdentity.nodeOf(voter.toString())).cluster.status().term();
             long syncMillis = ((Long) arguments[0] > known) != preVote ? 1200 : 0;
             return new CompletableFuture<Boolean>().completeOnTimeout(true, syncMillis, TimeUnit.MILLISECONDS).join();
