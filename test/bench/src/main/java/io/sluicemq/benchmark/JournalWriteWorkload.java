@@ -126,7 +126,8 @@ record JournalWriteWorkload(int payloadBytes, int window) implements DiskWorkloa
         }
 
         private boolean isOver() {
-            return System.nanoTime() >= endNanos || appended * payload.length >= MAX_BYTES / LOOPS;
+            // A loop that starts late still measures one write.
+            return appended > 0 && System.nanoTime() >= endNanos || appended * payload.length >= MAX_BYTES / LOOPS;
         }
 
         private long oldest() {

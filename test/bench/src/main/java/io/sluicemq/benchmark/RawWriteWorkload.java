@@ -33,7 +33,7 @@ record RawWriteWorkload(int blockBytes) implements DiskWorkload {
             long written = 0;
             long start = System.nanoTime();
             long end = start + nanos;
-            while (written < MAX_BYTES && System.nanoTime() < end) {
+            while (written == 0 || written < MAX_BYTES && System.nanoTime() < end) {
                 write(file, block, written % FILE_BYTES);
                 file.force(false);
                 written += blockBytes;
