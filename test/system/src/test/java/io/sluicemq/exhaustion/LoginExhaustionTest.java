@@ -8,6 +8,7 @@ import io.sluicemq.base.resource.Resource;
 import io.sluicemq.harness.BrokerProcess;
 import io.sluicemq.harness.RawMqttClient;
 import io.sluicemq.security.HashedPassword;
+import io.sluicemq.testkit.ShortWait;
 import io.sluicemq.testkit.TcpProxy;
 import io.sluicemq.testkit.TestDeadline;
 import java.io.EOFException;
@@ -16,6 +17,8 @@ import java.net.InetAddress;
 import java.net.ServerSocket;
 import java.net.SocketException;
 import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
@@ -66,12 +69,7 @@ class LoginExhaustionTest {
                                bind-password: secret, user-base: dc=test, group-base: dc=test}
                         """.formatted(directory.port()) + NO_THROTTLE)) {
             // No login leaves the queue, so the client need not continue once it is full.
-            RawMqttClient.Packet refusal = null;
-            for (int i = 0; refusal == null; i++) {
-                assertThat(i).isLessThan(20_000);
-                refusal = logIn(broker, "x".repeat(passwordBytes) + i, Duration.ofMillis(i % 64 == 0 ? 50 : 1));
-            }
-            assertThat(refusal.reason()).isEqualTo(SERVER_UNAVAILABLE);
+            assertThat(logInUntilRefused(broker, passwordBytes).reason()).isEqualTo(SERVER_UNAVAILABLE);
             broker.assertIsolated(resource, "user 'flood'");
 
             directory.forwardTo(0);
@@ -79,6 +77,42 @@ class LoginExhaustionTest {
 
             broker.assertRecovered(resource);
             ExhaustedBroker.eventually().until(() -> broker.usage(resource).used() == 0);
+        }
+    }
+
+    /** One connection in 64 stays open, so that its refusal is seen however late the broker sends it. */
+    private static RawMqttClient.Packet logInUntilRefused(ExhaustedBroker broker, int passwordBytes)
+            throws IOException {
+        List<RawMqttClient> waiting = new ArrayList<>();
+        try {
+            for (int i = 0; i < 20_000; i++) {
+                String password = "x".repeat(passwordBytes) + i;
+                if (i % 64 != 0) {
+                    if (logIn(broker, password, Duration.ofMillis(1)) instanceof RawMqttClient.Packet refusal) {
+                        return refusal;
+                    }
+                    continue;
+                }
+                RawMqttClient client = new RawMqttClient(broker.port(), 5, TestDeadline.DURATION);
+                waiting.add(client);
+                for (RawMqttClient each : List.copyOf(waiting)) {
+                    try {
+                        if (each == client) {
+                            client.writeConnect("", true, "", null, "flood", password);
+                        } else if (each.poll(ShortWait.millis(1)) instanceof RawMqttClient.Packet refusal) {
+                            return refusal;
+                        }
+                    } catch (EOFException | SocketException closed) {
+                        waiting.remove(each);
+                        each.close();
+                    }
+                }
+            }
+            throw new AssertionError("the broker refused no login");
+        } finally {
+            for (RawMqttClient each : waiting) {
+                each.close();
+            }
         }
     }
 
