@@ -137,6 +137,8 @@ class ContainerEntryPointIT {
 
     private static Map<String, String> environment(String data, Map<String, String> variables) {
         Map<String, String> all = new HashMap<>(variables);
+        // Without the optimizing compiler, a password hash can outlast the login timeout on a busy machine.
+        all.put("JAVA_OPTS", "-XX:+UseSerialGC");
         all.putAll(Map.of("JAVA_HOME", System.getProperty("java.home"), "SLUICEMQ__DATA", data,
                 "SLUICEMQ__LISTENERS__AMQP__PORT", "0", "SLUICEMQ__HTTP__PORT", "0"));
         return all;
