@@ -60,6 +60,9 @@ final class ScriptRunner {
                         "still running after " + TestDeadline.WHOLE_TEST.toSeconds() + " s: " + List.of(command));
             }
         } finally {
+            if (process.isAlive()) {
+                process.descendants().forEach(ProcessHandle::destroyForcibly);
+            }
             process.destroyForcibly();
         }
         return new Result(process.exitValue(), lines(out), lines(err));
