@@ -1,5 +1,7 @@
 package io.sluicemq.base;
 
+import io.sluicemq.base.resource.Holder;
+
 /**
  * An event loop: the single owner of a set of connections and queues. It runs on one thread at a time, so they need
  * no locks.
@@ -49,9 +51,17 @@ public interface Loop {
     /** Wall-clock time in milliseconds since 1970-01-01 UTC. It can jump; see {@link SteadyClock}. */
     long currentTimeMillis();
 
-    /** Returns a scheduler for the time of connections. A loop with sockets returns the one that measures their handshakes. */
-    default LoopTimeScheduler timeScheduler() {
-        return new LoopTimeScheduler(this);
+    /** The clock by which work is charged, in nanoseconds. On a simulated loop, it also advances with each step of work. */
+    default long workNanos() {
+        return nanoTime();
+    }
+
+    /** Returns the one scheduler of this loop's time. */
+    LoopTimeScheduler timeScheduler();
+
+    /** Returns the access to this loop's time for the jobs of {@code holder}. */
+    default Jobs jobs(Holder holder) {
+        return new Jobs(this, holder);
     }
 
     /** Throws {@link IllegalStateException} unless the caller runs on this loop. */

@@ -20,12 +20,23 @@ import org.jspecify.annotations.Nullable;
  * Shares the time of one event loop among users. It measures what their connections use, so it also covers work whose
  * cost nobody has estimated. Once a user has used its quantum of an iteration, its connections wait for later ones,
  * those that have used the least first. Unused time is lost, so nothing is reserved, and the loop never idles.
+ *
+ * <p>All other work that can grow is a {@link Job}. The jobs of all holders share one round in each iteration, in which they
+ * take turns by their {@linkplain RunnableJobs measured time}.
+ *
+ * <p>Invariant: while a job is runnable, a round is scheduled or running.
  */
 @LoopOwned
 public final class LoopTimeScheduler {
     static final long QUANTUM_NANOS = TimeUnit.MILLISECONDS.toNanos(4);
     /** A user that is alone on the loop delays only logins and the queues of others. */
     static final long LONE_QUANTUM_NANOS = TimeUnit.MILLISECONDS.toNanos(25);
+
+    /** The length of a round of jobs on a loop whose connections are not busy. */
+    public static final long JOB_QUANTUM_NANOS = TimeUnit.MILLISECONDS.toNanos(2);
+
+    /** A shorter turn would lose the benefit of batches. */
+    private static final long MIN_JOB_TURN_NANOS = JOB_QUANTUM_NANOS / 8;
 
     /** The assumed time of a connection that has yielded before it could work. */
     private static final long MIN_TURN_NANOS = TimeUnit.MICROSECONDS.toNanos(50);
@@ -49,6 +60,21 @@ public final class LoopTimeScheduler {
 
     /** The accounts that have connections. The others remain until the period ends, so that reconnecting hides no usage. */
     private int openAccounts;
+
+    private final RunnableJobs jobs = new RunnableJobs();
+    private final Runnable round = this::runRound;
+    private final Runnable endDirectWork = () -> this.directWorkBegun = false;
+    private boolean roundScheduled;
+    /** The time of all connections since the current round was scheduled. */
+    private long connectionNanos;
+
+    private @Nullable Holder runningJob;
+    private long turnEndNanos;
+    private boolean firstStep;
+
+    /** Whether work outside jobs has asked for time in this iteration. */
+    private boolean directWorkBegun;
+    private long directWorkEndNanos;
 
     public LoopTimeScheduler(Loop loop) {
         this.loop = loop;
@@ -79,7 +105,7 @@ public final class LoopTimeScheduler {
         Stream<Holder> current = accounts.values().stream()
                 .sorted(Comparator.comparingLong(each -> -each.periodNanos)).map(each -> each.user);
         return Stream.concat(recentPeriod().users.stream().map(HolderUsage::holder), current)
-                .filter(each -> each.kind() != Holder.Kind.SOURCE_ADDRESS).findFirst().orElse(null);
+                .filter(each -> each.nameOf(Holder.Kind.USER) != null).findFirst().orElse(null);
     }
 
     /** Returns the name of the user whose connection the loop is serving now, or an empty string. */
@@ -87,17 +113,113 @@ public final class LoopTimeScheduler {
         return running != null && running.account.user.nameOf(Holder.Kind.USER) instanceof String name ? name : "";
     }
 
+    /** Returns the holder of the running job or connection, or null if the loop is running another task. */
+    public @Nullable Holder runningHolder() {
+        return running != null ? running.account.user : runningJob;
+    }
+
+    void submit(Holder holder, Job job) {
+        assert loop.isCurrent() : "job submitted from another thread";
+        jobs.add(holder, job);
+        if (!roundScheduled) {
+            roundScheduled = true;
+            connectionNanos = 0;
+            loop.execute(round);
+        }
+    }
+
+    boolean hasTime() {
+        TouchedEntries.add(1);
+        if (runningJob != null) {
+            boolean first = firstStep;
+            firstStep = false;
+            return first || loop.workNanos() - turnEndNanos < 0;
+        }
+        if (!directWorkBegun) {
+            directWorkBegun = true;
+            directWorkEndNanos = loop.workNanos() + JOB_QUANTUM_NANOS;
+            loop.atIterationEnd(endDirectWork);
+            return true;
+        }
+        return loop.workNanos() - directWorkEndNanos < 0;
+    }
+
+    /** The round matches the time of the connections, so that jobs keep up with the work that those cause. */
+    private void runRound() {
+        long quantum = Math.clamp(connectionNanos, JOB_QUANTUM_NANOS, quantumNanos());
+        long endNanos = loop.workNanos() + quantum;
+        try {
+            for (long left = quantum; left > 0 && jobs.size() > 0; left = endNanos - loop.workNanos()) {
+                runTurn(Math.max(MIN_JOB_TURN_NANOS, left / jobs.size()));
+            }
+        } finally {
+            connectionNanos = 0;
+            roundScheduled = jobs.size() > 0;
+            if (roundScheduled) {
+                loop.atIterationEnd(() -> loop.execute(round));
+            }
+        }
+    }
+
+    private void runTurn(long maxNanos) {
+        RunnableJobs.Submitted next = jobs.beginTurn();
+        long startNanos = loop.workNanos();
+        long connectionsBefore = connectionNanos;
+        runningJob = next.holder;
+        turnEndNanos = startNanos + maxNanos;
+        firstStep = true;
+        boolean more = false;
+        try {
+            more = runSteps(next.job);
+        } finally {
+            runningJob = null;
+            long nanos = loop.workNanos() - startNanos;
+            // A longer turn is a pause of the process, for which its holder must not wait.
+            jobs.endTurn(next, Math.clamp(nanos, 1, LONE_QUANTUM_NANOS), more);
+            report(next.holder, nanos - (connectionNanos - connectionsBefore));
+        }
+    }
+
+    private boolean runSteps(Job job) {
+        do {
+            TouchedEntries.add(1);
+            if (!job.step()) {
+                return false;
+            }
+        } while (loop.workNanos() - turnEndNanos < 0);
+        return true;
+    }
+
+    /** Adds the time of a job to the usage of its user, or else of its virtual host. */
+    private void report(Holder holder, long nanos) {
+        Holder user = holder.enclosing(Holder.Kind.USER);
+        Holder reported = user.kind() == Holder.Kind.USER ? user : holder.enclosing(Holder.Kind.VIRTUAL_HOST);
+        if (!reported.equals(Holder.BROKER)
+                && (accounts.size() - openAccounts < MAX_CLOSED_ACCOUNTS || accounts.containsKey(reported))) {
+            accounts.computeIfAbsent(reported, Account::new).periodNanos += nanos;
+        }
+        endPeriodIfDue();
+    }
+
     private long quantumNanos() {
         return openAccounts > 1 ? QUANTUM_NANOS : LONE_QUANTUM_NANOS;
     }
 
     private void switchTo(@Nullable Meter next) {
-        long now = loop.nanoTime();
+        long now = loop.workNanos();
         if (running != null) {
+            connectionNanos += now - sinceNanos;
             running.charge(now - sinceNanos);
         }
         running = next;
         sinceNanos = now;
+        if (next == null) {
+            endPeriodIfDue();
+        }
+    }
+
+    private void endPeriodIfDue() {
+        long now = loop.nanoTime();
         if (now - period.get().endNanos >= PERIOD_NANOS) {
             endPeriod(now);
         }
@@ -300,20 +422,20 @@ public final class LoopTimeScheduler {
             if (running != this) {
                 return false;
             }
-            long nanos = loop.nanoTime() - sinceNanos;
+            long nanos = loop.workNanos() - sinceNanos;
             return account.usedNanos + nanos > quantumNanos() && nanos >= guaranteedNanos;
         }
 
         /** Like {@link #mustYield}, for work that is usually too cheap to be worth a wait: it gets a minimum time for each turn. */
         public boolean mustYieldAfterMinimum() {
-            return mustYield() && nanosSinceTurn + loop.nanoTime() - sinceNanos >= MIN_TURN_NANOS;
+            return mustYield() && nanosSinceTurn + loop.workNanos() - sinceNanos >= MIN_TURN_NANOS;
         }
 
         /** Runs the task in a later iteration. */
         public void awaitTurn(Runnable resume) {
-            nanosSinceTurn = sinceNanos - loop.nanoTime();
+            nanosSinceTurn = sinceNanos - loop.workNanos();
             countYield();
-            long position = Math.max(virtualNanos, account.virtualNanos) + weighted(loop.nanoTime() - sinceNanos);
+            long position = Math.max(virtualNanos, account.virtualNanos) + weighted(loop.workNanos() - sinceNanos);
             addWaiting(1);
             account.waiting.add(new Waiter(position, yields, this, resume));
             account.scheduleRenewal();

@@ -1,6 +1,7 @@
 package io.sluicemq.simulation;
 
 import io.sluicemq.base.Loop;
+import io.sluicemq.base.LoopTimeScheduler;
 import io.sluicemq.testkit.ManualLoop;
 
 /** A deliberately faulty loop that loses or duplicates one kind of flow control task, recognised by its class. */
@@ -80,6 +81,16 @@ final class FaultyLoop implements Loop {
     @Override
     public Timer schedule(long delayNanos, Runnable task) {
         return loop.schedule(delayNanos, task);
+    }
+
+    @Override
+    public LoopTimeScheduler timeScheduler() {
+        return loop.timeScheduler();
+    }
+
+    @Override
+    public long workNanos() {
+        return loop.workNanos();
     }
 
     @Override

@@ -3,6 +3,7 @@ package io.sluicemq.testkit;
 import io.sluicemq.base.DeferredLoopWork;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
+import io.sluicemq.base.LoopTimeScheduler;
 import java.util.ArrayDeque;
 import java.util.Comparator;
 import java.util.TreeSet;
@@ -20,6 +21,8 @@ public final class ManualLoop implements Loop {
 
     private final ManualLoopGroup loops;
     private final int index;
+    private final LoopTimeScheduler scheduler;
+    private final SimulatedWork work = new SimulatedWork();
     private final DeferredLoopWork iteration;
     private final ArrayDeque<Runnable> tasks = new ArrayDeque<>();
     private final TreeSet<ManualTimer> timers = new TreeSet<>(
@@ -31,6 +34,7 @@ public final class ManualLoop implements Loop {
     ManualLoop(ManualLoopGroup loops, int index) {
         this.loops = loops;
         this.index = index;
+        this.scheduler = new LoopTimeScheduler(this);
         this.iteration = new DeferredLoopWork(this, () -> endRequested = true, loops.failures()::runGuarded,
                 (target, batch, size) -> {
                     loops.countHops(size - 1); // execute counts the batch as one
@@ -85,6 +89,20 @@ public final class ManualLoop implements Loop {
         ManualTimer timer = new ManualTimer(deadline, timersScheduled++, task);
         timers.add(timer);
         return () -> timers.remove(timer);
+    }
+
+    @Override
+    public LoopTimeScheduler timeScheduler() {
+        return scheduler;
+    }
+
+    @Override
+    public long workNanos() {
+        return nanoTime() + work.nanos();
+    }
+
+    SimulatedWork work() {
+        return work;
     }
 
     @Override

@@ -1,9 +1,11 @@
 package io.sluicemq.testkit;
 
 import io.sluicemq.base.TaskFailureHandler;
+import io.sluicemq.base.TouchedEntries;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.function.BooleanSupplier;
+import java.util.function.IntConsumer;
 import java.util.function.LongSupplier;
 import java.util.random.RandomGenerator;
 
@@ -146,12 +148,14 @@ public final class ManualLoopGroup {
                     + loop.index() + " inside it. Use send, then drive the loops from the test");
         }
         current = loop;
+        IntConsumer outer = TouchedEntries.observe(loop.work());
         long before = meter.getAsLong();
         try {
             work.run();
         } finally {
             metered += meter.getAsLong() - before;
             current = null;
+            TouchedEntries.observe(outer);
         }
         if (failures.count() > expectedFailures) {
             throw new AssertionError("a task failed on loop " + loop.index(), failures.last());

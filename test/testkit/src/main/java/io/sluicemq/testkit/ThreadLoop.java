@@ -2,6 +2,7 @@ package io.sluicemq.testkit;
 
 import io.sluicemq.base.DeferredLoopWork;
 import io.sluicemq.base.Loop;
+import io.sluicemq.base.LoopTimeScheduler;
 import io.sluicemq.base.TaskFailureHandler;
 import java.util.concurrent.LinkedBlockingQueue;
 
@@ -12,6 +13,7 @@ public final class ThreadLoop implements Loop {
 
     private final int index;
     private final Thread thread;
+    private final LoopTimeScheduler scheduler = new LoopTimeScheduler(this);
     private final TaskFailureHandler failures = new TaskFailureHandler();
     private final LinkedBlockingQueue<Runnable> tasks = new LinkedBlockingQueue<>();
     private final DeferredLoopWork iteration =
@@ -82,6 +84,11 @@ public final class ThreadLoop implements Loop {
     @Override
     public Timer schedule(long delayNanos, Runnable task) {
         throw new UnsupportedOperationException();
+    }
+
+    @Override
+    public LoopTimeScheduler timeScheduler() {
+        return scheduler;
     }
 
     @Override

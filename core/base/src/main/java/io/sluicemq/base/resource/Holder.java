@@ -28,6 +28,12 @@ public final class Holder implements Comparable<Holder> {
     private static final Comparator<Holder> ORDER = Comparator.comparing(Holder::name).thenComparing(Holder::kind)
             .thenComparing(Holder::parent, Comparator.nullsFirst(Comparator.naturalOrder()));
 
+    /** The holder of event-loop time for work on behalf of all virtual hosts, such as a checkpoint. */
+    public static final Holder BROKER = new Holder(null, Kind.USER, "");
+
+    /** The holder of event-loop time for the traffic between nodes. No client has it, because no host has its name. */
+    public static final Holder CLUSTER = source("(cluster)");
+
     private final @Nullable Holder parent;
     private final Kind kind;
     private final String name;

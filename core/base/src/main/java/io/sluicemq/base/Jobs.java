@@ -1,0 +1,93 @@
+package io.sluicemq.base;
+
+import io.sluicemq.base.resource.Holder;
+
+/**
+ * One holder's access to the {@link LoopTimeScheduler} of a loop. It has no state of its own and needs no closing. Any thread
+ * may create it, but only the loop may call it.
+ */
+@LoopOwned
+public final class Jobs {
+    private final Loop loop;
+    private final LoopTimeScheduler scheduler;
+    private final Holder holder;
+
+    Jobs(Loop loop, Holder holder) {
+        this.loop = loop;
+        this.scheduler = loop.timeScheduler();
+        this.holder = holder;
+    }
+
+    public Loop loop() {
+        return loop;
+    }
+
+    public Holder holder() {
+        return holder;
+    }
+
+    /** Makes a job runnable. It starts after the caller has returned, and after the earlier jobs of its holder have started. */
+    public void submit(Job job) {
+        scheduler.submit(holder, job);
+    }
+
+    /** Submits a job of one step. Such jobs of one holder run in order. */
+    public void execute(Runnable step) {
+        submit(() -> {
+            step.run();
+            return false;
+        });
+    }
+
+    /**
+     * Runs steps now while {@link #hasTime} allows it, and submits the rest. Small work therefore usually completes at once,
+     * but the caller cannot rely on that.
+     *
+     * @return whether the job has ended
+     */
+    public boolean run(Job job) {
+        while (hasTime()) {
+            if (!job.step()) {
+                return true;
+            }
+        }
+        submit(job);
+        return false;
+    }
+
+    /**
+     * Returns whether the caller may perform one more step now. If not, it must submit the rest of its work. In a job, the
+     * first call of each turn returns true. Outside jobs, all callers share one quantum, which begins with the first call of
+     * the iteration.
+     */
+    public boolean hasTime() {
+        return scheduler.hasTime();
+    }
+
+    /** Submits a job of one step after {@code delayNanos}. The timer can be cancelled until the step runs. */
+    public Loop.Timer schedule(long delayNanos, Runnable step) {
+        DelayedStep delayed = new DelayedStep(step);
+        Loop.Timer timer = loop.schedule(delayNanos, () -> submit(delayed));
+        return () -> {
+            delayed.cancelled = true;
+            timer.cancel();
+        };
+    }
+
+    private static final class DelayedStep implements Job {
+        private final Runnable action;
+        boolean cancelled;
+
+        DelayedStep(Runnable action) {
+            this.action = action;
+        }
+
+        @Override
+        public boolean step() {
+            if (!cancelled) {
+                action.run();
+            }
+            return false;
+        }
+    }
+}
