@@ -63,8 +63,9 @@ public interface ConsumerTarget {
     }
 
     /**
-     * Reports that the client waits for further messages, which it cannot receive until it acknowledges or commits. The
-     * protocol must send the reason, disconnect the consumer and requeue its unsettled deliveries.
+     * Reports that the client waits for further messages, which it cannot receive until it acknowledges or commits, or
+     * that too many messages are undeliverable to it. The protocol must send the reason, disconnect the consumer and
+     * requeue its unsettled deliveries.
      */
     default void onUnacknowledgedLimit(String reason) {
         onAckTimeout(reason);

@@ -11,6 +11,9 @@ public enum Resource {
 
     UNACKNOWLEDGED_MEMORY(Unit.BYTES, "memory for unacknowledged messages", "consumers receive one message at a time"),
 
+    DELIVERY_STATE_MEMORY(Unit.BYTES, "memory for the state of returned messages",
+            "delivery counts are evicted, and consumers that refuse further messages are closed"),
+
     TRANSACTION_MEMORY(Unit.BYTES, "memory for open transactions", "large transactions fail"),
 
     XA_MEMORY(Unit.BYTES, "memory for XA branches", "new XA branches fail"),

@@ -52,6 +52,7 @@ public final class LoopQueueHost implements QueueHost {
                 new LogRateLimiter(TimeUnit.SECONDS.toNanos(10)), context.tasks().matching(),
                 host.share(Resource.TOPOLOGY_MEMORY),
                 host.share(Resource.UNACKNOWLEDGED_MEMORY), host.share(Resource.SEARCH_INDEX_MEMORY),
+                host.share(Resource.DELIVERY_STATE_MEMORY),
                 context.metrics().events(), host.topicConsumers(),
                 () -> host.freeze().isFrozen() && !host.isDeleted());
         this.deadLetters =

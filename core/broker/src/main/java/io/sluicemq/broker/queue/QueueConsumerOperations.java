@@ -200,6 +200,9 @@ public final class QueueConsumerOperations {
         queue.undeliverable().onConsumerEnded(consumer, queue.ready());
         queue.groups().onConsumerEnded(consumer);
         queue.dispatcher().onConsumerEnded(consumer);
+        if (consumer.refusals() > 0) {
+            queue.pager().updateMemoryUsage();
+        }
         queue.pager().trimUnacked();
         consumer.returnUnusedCredit(queue.loop());
     }

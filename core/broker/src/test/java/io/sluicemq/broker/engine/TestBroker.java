@@ -104,6 +104,32 @@ class TestBroker {
         return counters.join();
     }
 
+    /** Checks that another user completes a persistent round trip from each loop, without waiting for a timer. */
+    void assertBystanderProceeds() {
+        assertBystanderProceeds("/");
+    }
+
+    void assertBystanderProceeds(String virtualHost) {
+        assertBystanderProceeds(virtualHost, true);
+    }
+
+    /** @param durable false if the test has stopped the disk */
+    void assertBystanderProceeds(String virtualHost, boolean durable) {
+        for (int loop = 0; loop < loops.size(); loop++) {
+            TestClient other = connect(loop, virtualHost, "", UserPrincipal.named("probe", UserAccess.ALL));
+            other.<QueueStatus>asks(reply -> other.client.topology()
+                    .declareQueue(new QueueSpec("probe", durable, false, true, Map.of()), reply)).result();
+            other.publishesConfirmed(message("", "probe", "ping", durable, 0, Message.NO_TTL)).result();
+            TestConsumer consumer = other.consumes("probe", 1);
+            if (!consumer.texts().equals(List.of("ping"))) {
+                throw new AssertionError("the bystander has received " + consumer.texts());
+            }
+            other.settles(consumer.deliveries.getFirst(), Delivery.Outcome.ACCEPTED).result();
+            other.<Void>asks(consumer.port::cancel).result();
+            other.closes();
+        }
+    }
+
     TestClient connect(int loop) {
         return connect(loop, "/");
     }

@@ -25,7 +25,8 @@ class HeapPlanTest {
                     yield 0; // a part of the reserve
                 }
                 case DUPLICATE_IDS, PRODUCER_SEQUENCES -> each.capacity();
-                case INPUT_MEMORY, XA_MEMORY, TRANSACTION_MEMORY, UNACKNOWLEDGED_MEMORY, CONVERSION_MEMORY -> {
+                case INPUT_MEMORY, XA_MEMORY, TRANSACTION_MEMORY, UNACKNOWLEDGED_MEMORY, DELIVERY_STATE_MEMORY,
+                        CONVERSION_MEMORY -> {
                     assertThat(each.capacity()).isLessThan(plan.messageBytes());
                     yield 0; // a part of message memory
                 }

@@ -1,15 +1,17 @@
 package io.sluicemq.broker.queue.checkpoint;
 
 import io.sluicemq.base.LoopOwned;
+import io.sluicemq.base.resource.Share;
 import io.sluicemq.broker.journal.DeadLetterMark;
 import io.sluicemq.broker.journal.QueueUpdateRecord;
+import io.sluicemq.broker.queue.entry.CompactLongIntMap;
 import io.sluicemq.broker.queue.entry.QueueEntry;
 import io.sluicemq.broker.queue.index.PagedIndex;
 import io.sluicemq.broker.queue.index.ReadyMessages;
 import io.sluicemq.broker.queue.index.UnackedMessages;
 import java.util.Collection;
-import java.util.HashMap;
 import java.util.LinkedHashMap;
+import java.util.List;
 import java.util.Map;
 import java.util.function.BiConsumer;
 import java.util.function.Consumer;
@@ -25,11 +27,10 @@ import java.util.function.LongUnaryOperator;
 public final class JournaledMessages {
 
     /** In place of a count: a client has received and released the message, so only a recovery marks it as redelivered. */
-    private static final int ACQUIRED = -1;
+    static final int ACQUIRED = -1;
     private static final int MARK_RECORD_BYTES = 512;
-    /** Beyond this many entries of {@link #failed}, compaction advances {@link #recoveredUpTo} instead of adding one. */
+    /** Beyond this many entries of {@link #failed}, compaction advances {@link #redeliveredUpTo} instead of adding one. */
     private static final int MAX_MOVED_MARKS = 16_384;
-    private static final long DELIVERY_COUNT_BYTES = 64;
 
     private final ReadyMessages ready;
     private final UnackedMessages unsettled;
@@ -41,12 +42,9 @@ public final class JournaledMessages {
     private long deliveredUpTo = QueueEntry.NOT_JOURNALED;
 
     private long deliveredRecorded = QueueEntry.NOT_JOURNALED;
-    /** Messages up to this position may have been delivered before recovery. */
-    private long recoveredUpTo = QueueEntry.NOT_JOURNALED;
-    /** Failed deliveries of paged messages by position; 0 marks a redelivery beyond {@link #recoveredUpTo}. */
-    private Map<Long, Integer> failed = new HashMap<>(0);
-    /** The same for transient and pinned messages; 0 marks any redelivery. */
-    private final Map<Long, Integer> failedTransient = new HashMap<>(0);
+    private final PagedDeliveryCounts failed;
+    /** The counts of transient and pinned messages, which checkpoints omit. */
+    private final PagedDeliveryCounts failedTransient;
 
     /** A removed message that stays in checkpoints until its dead-lettered copy is journaled. */
     static final class PendingDeadLetter {
@@ -78,7 +76,10 @@ public final class JournaledMessages {
         }
     }
 
-    public JournaledMessages(ReadyMessages ready, UnackedMessages unsettled) {
+    /** @param stateMemory the queue's share of the memory for delivery state */
+    public JournaledMessages(ReadyMessages ready, UnackedMessages unsettled, Share stateMemory) {
+        this.failed = new PagedDeliveryCounts(stateMemory);
+        this.failedTransient = new PagedDeliveryCounts(stateMemory);
         this.ready = ready;
         this.unsettled = unsettled;
     }
@@ -86,8 +87,7 @@ public final class JournaledMessages {
     public void restore(RecoveredMessages recovered) {
         deliveredUpTo = recovered.deliveredUpTo();
         deliveredRecorded = deliveredUpTo;
-        recoveredUpTo = deliveredUpTo;
-        failed = recovered.failedDeliveries();
+        failed.restore(recovered.failedDeliveries(), deliveredUpTo);
     }
 
     /** Advances the delivered position; returns whether a journal update must be scheduled. */
@@ -108,80 +108,62 @@ public final class JournaledMessages {
 
     /** Restores the delivery state of a paged-in entry. */
     public void onPagedIn(QueueEntry entry, long location) {
-        entry.setRedelivered(entry.isJournaled() && entry.position() <= recoveredUpTo);
-        Map<Long, Integer> known = isLostOnRestart(location) ? failedTransient : failed;
-        if (!known.isEmpty()) {
-            Integer count = known.remove(PagedIndex.position(location));
-            if (count != null && count == ACQUIRED) {
-                entry.setAcquired(true);
-            } else if (count != null) {
-                entry.markRedelivered();
-                entry.setDeliveryCount(count);
-            }
+        long position = PagedIndex.position(location);
+        entry.setRedelivered(countsOf(location).impliesRedelivery(position));
+        int count = countsOf(location).remove(position);
+        if (count == ACQUIRED) {
+            entry.setAcquired(true);
+        } else if (count != CompactLongIntMap.ABSENT) {
+            entry.markRedelivered();
+            entry.setDeliveryCount(count);
         }
     }
 
     public void onPagedOut(QueueEntry entry, long location) {
         if (entry.acquired() && !entry.redelivered()) {
             setFailedDeliveries(location, ACQUIRED);
-        } else if (isLostOnRestart(location)) {
-            if (entry.deliveryCount() > 0 || entry.redelivered()) {
-                failedTransient.put(PagedIndex.position(location), entry.deliveryCount());
-            }
-        } else if (entry.deliveryCount() > 0 || entry.redelivered() && entry.position() > recoveredUpTo) {
-            failed.put(entry.position(), entry.deliveryCount());
+        } else if (entry.deliveryCount() > 0
+                || (entry.redelivered() && !countsOf(location).impliesRedelivery(PagedIndex.position(location)))) {
+            setFailedDeliveries(location, entry.deliveryCount());
         }
     }
 
     /** Marks a paged message as redelivered. */
     public void setFailedDeliveries(long location, int count) {
-        (isLostOnRestart(location) ? failedTransient : failed).put(PagedIndex.position(location), count);
+        countsOf(location).put(PagedIndex.position(location), count);
     }
 
-    private static boolean isLostOnRestart(long location) {
-        return location < 0 || PagedIndex.isTransient(location);
+    private PagedDeliveryCounts countsOf(long location) {
+        return location < 0 || PagedIndex.isTransient(location) ? failedTransient : failed;
     }
 
     public void onPinnedPagedOut(long pinnedKey, long location) {
-        if (!failedTransient.isEmpty()) {
-            Integer count = failedTransient.remove(pinnedKey);
-            if (count != null) {
-                failedTransient.put(PagedIndex.position(location), count);
-            }
-        }
+        failedTransient.move(pinnedKey, failedTransient, PagedIndex.position(location), 0);
     }
 
     /** Keeps the delivery state of a paged message that is no longer transient. */
     public void onSaved(long position) {
-        if (!failedTransient.isEmpty() && failedTransient.remove(position) instanceof Integer count) {
-            failed.put(position, count);
-        }
+        failedTransient.move(position, failed, position, 0);
     }
 
     /** Like {@link #onPagedIn}, for a message that stays paged. */
     public void copyDeliveryState(QueueEntry copy, long location) {
         int failures = failedDeliveries(location);
         copy.setRedelivered(failures >= 0);
-        copy.setAcquired(
-                (isLostOnRestart(location) ? failedTransient : failed).containsKey(PagedIndex.position(location)));
+        copy.setAcquired(countsOf(location).get(PagedIndex.position(location)) != CompactLongIntMap.ABSENT);
         copy.setDeliveryCount(Math.max(0, failures));
     }
 
     /** Returns the delivery count of a paged message, or -1 if it has never been delivered. */
     public int failedDeliveries(long location) {
         long position = PagedIndex.position(location);
-        return isLostOnRestart(location)
-                ? failedTransient.getOrDefault(position, -1)
-                : failed.getOrDefault(position, position <= recoveredUpTo ? 0 : -1);
+        int count = countsOf(location).get(position);
+        return count != CompactLongIntMap.ABSENT ? count : countsOf(location).impliesRedelivery(position) ? 0 : -1;
     }
 
     public void onRemoved(long position) {
-        if (!failed.isEmpty()) {
-            failed.remove(position);
-        }
-        if (!failedTransient.isEmpty()) {
-            failedTransient.remove(position);
-        }
+        failed.remove(position);
+        failedTransient.remove(position);
     }
 
     public void onPurged() {
@@ -267,25 +249,20 @@ public final class JournaledMessages {
         }
     }
 
-    long recoveredUpTo() {
-        return recoveredUpTo;
+    /** Returns the position up to which paged messages count as redelivered, after a recovery or an eviction. */
+    long redeliveredUpTo(boolean withTransient) {
+        return Math.max(failed.redeliveredUpTo(),
+                withTransient ? failedTransient.redeliveredUpTo() : QueueEntry.NOT_JOURNALED);
     }
 
-    /** Returns a copy of the delivery counts of the paged messages that have a record. */
-    Map<Long, Integer> failed(boolean withTransient) {
-        Map<Long, Integer> all = new HashMap<>(failed);
-        if (withTransient) {
-            all.putAll(failedTransient);
-            all.keySet().removeIf(key -> key < 0);
-            all.values().removeIf(count -> count == ACQUIRED);
-        }
-        all.replaceAll((_, count) -> Math.max(0, count));
-        return all;
+    /** Returns a snapshot of the delivery counts of the paged messages. A negative key is that of a pinned message. */
+    List<CompactLongIntMap.Cursor> failed(boolean withTransient) {
+        return withTransient ? List.of(failed.snapshot(), failedTransient.snapshot()) : List.of(failed.snapshot());
     }
 
     /** Estimates the heap that the delivery counts of paged messages use. */
     public long deliveryCountBytes() {
-        return DELIVERY_COUNT_BYTES * (failed.size() + failedTransient.size());
+        return failed.heapBytes() + failedTransient.heapBytes();
     }
 
     public void findPositions(long lowest, long highest, LongPredicate candidate, LongConsumer found) {
@@ -327,16 +304,8 @@ public final class JournaledMessages {
             if (ready.findPaged(level) != null) {
                 ready.paged(level).move(lowest, highest, relocation, (from, to, portion) -> {
                     moved.onMoved(from, to, portion);
-                    Integer paged = failedTransient.remove(from);
-                    if (paged != null) {
-                        failedTransient.put(to, paged);
-                    }
-                    Integer count = failed.remove(from);
-                    if (count == null && from <= recoveredUpTo && failed.size() >= MAX_MOVED_MARKS) {
-                        recoveredUpTo = Math.max(recoveredUpTo, to);
-                    } else if (count != null || from <= recoveredUpTo) {
-                        failed.put(to, count == null ? 0 : count);
-                    }
+                    failedTransient.move(from, failedTransient, to, 0);
+                    failed.move(from, failed, to, MAX_MOVED_MARKS);
                 });
             }
         }

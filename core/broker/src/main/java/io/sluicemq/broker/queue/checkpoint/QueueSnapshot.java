@@ -3,6 +3,7 @@ package io.sluicemq.broker.queue.checkpoint;
 import static java.util.Objects.requireNonNull;
 
 import io.sluicemq.base.SteadyClock;
+import io.sluicemq.broker.queue.entry.CompactLongIntMap;
 import io.sluicemq.broker.queue.entry.QueueEntry;
 import io.sluicemq.broker.queue.index.BlockContents;
 import io.sluicemq.broker.queue.index.IndexBlock;
@@ -16,6 +17,7 @@ import io.sluicemq.broker.queue.index.StoredIndex;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.Comparator;
+import java.util.HashMap;
 import java.util.Iterator;
 import java.util.List;
 import java.util.Map;
@@ -82,6 +84,9 @@ public final class QueueSnapshot {
     private final long id;
     private final long deliveredUpTo;
     private final Iterator<Map.Entry<Long, Integer>> failed;
+    private List<CompactLongIntMap.Cursor> pagedCounts = List.of();
+    /** An export is not a recovery, so it does not mark released messages as redelivered. */
+    private boolean omitsReleased;
     private final List<PrioritySnapshot> levels = new ArrayList<>();
     private final IndexBlockCodec block = new IndexBlockCodec();
     /** Not copied: a position updated by compaction is equally valid. */
@@ -110,9 +115,9 @@ public final class QueueSnapshot {
     public static QueueSnapshot of(long id, JournaledMessages journaled, List<ScheduledMessage> scheduled,
             boolean forExport) {
         ReadyMessages ready = journaled.ready();
-        long deliveredUpTo = journaled.recoveredUpTo();
+        long deliveredUpTo = journaled.redeliveredUpTo(forExport);
         journaled.onCheckpoint();
-        Map<Long, Integer> failed = journaled.failed(forExport);
+        Map<Long, Integer> failed = new HashMap<>();
         PrioritySnapshot[] levels = new PrioritySnapshot[ready.levels()];
         for (JournaledMessages.PendingDeadLetter each : journaled.deadLetters()) {
             if (each.isTransient && !forExport) {
@@ -153,6 +158,8 @@ public final class QueueSnapshot {
             }
         }
         QueueSnapshot snapshot = new QueueSnapshot(id, deliveredUpTo, failed, scheduled);
+        snapshot.pagedCounts = journaled.failed(forExport);
+        snapshot.omitsReleased = forExport;
         for (PrioritySnapshot each : levels) {
             if (each != null) {
                 each.sort();
@@ -237,10 +244,10 @@ public final class QueueSnapshot {
             unwrittenClock = null;
             return true;
         }
-        if (!headWritten || failed.hasNext()) {
+        if (!headWritten || hasMoreCounts()) {
             encodeHead(out);
             headWritten = true;
-            return failed.hasNext() || hasMore();
+            return hasMoreCounts() || hasMore();
         }
         if (level == levels.size()) {
             encodeScheduled(out);
@@ -289,6 +296,10 @@ public final class QueueSnapshot {
         return all.subList(from, Math.min(all.size(), from + IndexSection.MAX_ITEMS));
     }
 
+    private boolean hasMoreCounts() {
+        return failed.hasNext() || pagedCounts.stream().anyMatch(CompactLongIntMap.Cursor::hasNext);
+    }
+
     private boolean hasMore() {
         return nextScheduledBlock < scheduledBlocks.size() || level < levels.size() || nextScheduled < scheduled.size();
     }
@@ -323,6 +334,16 @@ public final class QueueSnapshot {
             Map.Entry<Long, Integer> next = failed.next();
             out.putLong(next.getKey()).putInt(next.getValue());
             count++;
+        }
+        int slots = out.remaining() / FAILED_BYTES;
+        for (CompactLongIntMap.Cursor paged : pagedCounts) {
+            for (; slots > 0 && paged.hasNext(); slots--) {
+                long position = paged.nextKey();
+                if (position >= 0 && !(omitsReleased && paged.value() == JournaledMessages.ACQUIRED)) {
+                    out.putLong(position).putInt(Math.max(0, paged.value()));
+                    count++;
+                }
+            }
         }
         out.putInt(countAt, count);
     }

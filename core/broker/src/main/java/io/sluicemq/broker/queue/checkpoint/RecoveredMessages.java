@@ -10,6 +10,7 @@ import io.sluicemq.broker.journal.CommitRecord;
 import io.sluicemq.broker.journal.DeadLetterMark;
 import io.sluicemq.broker.journal.MalformedRecordException;
 import io.sluicemq.broker.journal.QueueUpdateRecord;
+import io.sluicemq.broker.queue.entry.CompactLongIntMap;
 import io.sluicemq.broker.queue.entry.QueueEntry;
 import io.sluicemq.broker.queue.index.IndexBlock;
 import io.sluicemq.broker.queue.index.IndexBlockCodec;
@@ -54,7 +55,7 @@ public class RecoveredMessages {
     private long retainedPortionBytes;
     /** Positions that may be in both the checkpoint and the replay. */
     private final LongHashSet possibleDuplicates = new LongHashSet();
-    private Map<Long, Integer> failed = new HashMap<>();
+    private CompactLongIntMap failed = new CompactLongIntMap();
     private long deliveredUpTo = QueueEntry.NOT_JOURNALED;
     private @Nullable RecoveredDeliveries deliveries;
     private Map<Long, MessageCapacityCharge> charges = Map.of();
@@ -178,9 +179,11 @@ public class RecoveredMessages {
     public void onDeliveryFailed(long position, int deliveries) {
         DeadLetterMark mark = DeadLetterMark.decode(deliveries);
         if (deliveries == QueueUpdateRecord.NOT_RECEIVED) {
-            failed.remove(position, 0);
+            if (failed.get(position) == 0) {
+                failed.remove(position);
+            }
         } else if (mark == null) {
-            failed.merge(position, deliveries, Math::max);
+            failed.putMax(position, deliveries);
         } else {
             deadLetterMarks.put(position, mark);
         }
@@ -411,7 +414,7 @@ public class RecoveredMessages {
         }
         LongHashSet duplicates = new LongHashSet();
         possibleDuplicates.forEachLong(position -> duplicates.add(finalPosition(position, moves)));
-        Map<Long, Integer> stillFailed = new HashMap<>();
+        CompactLongIntMap stillFailed = new CompactLongIntMap();
         Map<Long, DeadLetterMark> marks = new HashMap<>();
         deadLetterMarks.forEach((position, mark) -> marks.put(finalPosition(position, moves), mark));
         LongHashSet seen = new LongHashSet();
@@ -475,12 +478,12 @@ public class RecoveredMessages {
             }
         }
         scheduled = stillScheduled;
-        failed.forEach((position, deliveries) -> {
-            long at = finalPosition(position, moves);
+        for (CompactLongIntMap.Cursor each = failed.snapshot(); each.hasNext();) {
+            long at = finalPosition(each.nextKey(), moves);
             if (at != MISSING && !marks.containsKey(at)) {
-                stillFailed.merge(at, deliveries, Math::max);
+                stillFailed.putMax(at, each.value());
             }
-        });
+        }
         failed = stillFailed;
     }
 
@@ -584,7 +587,7 @@ public class RecoveredMessages {
         return deliveredUpTo;
     }
 
-    Map<Long, Integer> failedDeliveries() {
+    CompactLongIntMap failedDeliveries() {
         return failed;
     }
 

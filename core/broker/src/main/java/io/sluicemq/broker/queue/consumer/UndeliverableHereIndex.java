@@ -3,42 +3,78 @@ package io.sluicemq.broker.queue.consumer;
 import static java.util.Objects.requireNonNull;
 
 import io.sluicemq.base.LoopOwned;
+import io.sluicemq.base.resource.Holder;
+import io.sluicemq.base.resource.Share;
+import io.sluicemq.broker.queue.entry.CompactLongIntMap;
+import io.sluicemq.broker.queue.entry.DeliveryStateCharge;
 import io.sluicemq.broker.queue.entry.QueueConsumer;
 import io.sluicemq.broker.queue.entry.QueueEntry;
 import io.sluicemq.broker.queue.index.PagedIndex;
 import io.sluicemq.broker.queue.index.ReadyMessages;
+import java.util.ArrayList;
 import java.util.Arrays;
-import java.util.HashMap;
+import java.util.LinkedHashMap;
+import java.util.List;
 import java.util.Map;
+import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /**
  * Records which messages must not be redelivered to which consumers (AMQP 1.0 {@code undeliverable-here}). A mark
  * survives paging and ends with its consumer. {@link QueueConsumer#refusals} counts a live consumer's marks.
+ *
+ * <p>A mark cannot be evicted (part 3, §3.4.5), so it is charged to the consumer's connection.
  */
 @LoopOwned
 public final class UndeliverableHereIndex {
 
     private static final QueueConsumer[] NONE = {};
-    private static final long PAGED_MARK_BYTES = 88;
+    private static final long REFERENCE_BYTES = 4;
+
+    /** @param paged the positions or pinned keys of the consumer's marks on paged messages */
+    private record Marks(CompactLongIntMap paged, DeliveryStateCharge charge) {}
 
     private final QueueConsumers consumers;
-    /** The marks of paged messages, by position. */
-    private final Map<Long, QueueConsumer[]> paged = new HashMap<>(0);
+    private final Share queueShare;
+    /** The live consumers that have marks. */
+    private final Map<QueueConsumer, Marks> byConsumer = new LinkedHashMap<>(0);
+    private long pagedBytes;
 
-    public UndeliverableHereIndex(QueueConsumers consumers) {
+    /** @param queueShare the queue's share of the memory for delivery state */
+    public UndeliverableHereIndex(QueueConsumers consumers, Share queueShare) {
         this.consumers = consumers;
+        this.queueShare = queueShare;
     }
 
-    public void add(QueueEntry entry, QueueConsumer consumer) {
+    /** Adds a mark, and returns false if the consumer's marks then exceed its share. */
+    public boolean add(QueueEntry entry, QueueConsumer consumer) {
         if (consumer.hasEnded() || entry.isRefusedBy(consumer)) {
-            return;
+            return true;
         }
         QueueConsumer[] others = entry.refusedBy() == null ? NONE : live(entry.refusedBy());
         QueueConsumer[] all = Arrays.copyOf(others, others.length + 1);
         all[others.length] = consumer;
         entry.setRefusedBy(all);
         consumers.addRefusals(consumer, 1);
+        Share share =
+                consumer.client().holder() instanceof Holder holder ? queueShare.ledger().share(holder) : queueShare;
+        Marks marks = byConsumer.computeIfAbsent(consumer,
+                _ -> new Marks(new CompactLongIntMap(), new DeliveryStateCharge(share)));
+        recharge(consumer, marks);
+        return marks.charge.isWithinLimit();
+    }
+
+    private static void recharge(QueueConsumer consumer, Marks marks) {
+        marks.charge.set(marks.paged.heapBytes() + REFERENCE_BYTES * (consumer.refusals() - marks.paged.size()));
+    }
+
+    private void changePaged(QueueConsumer consumer, Consumer<CompactLongIntMap> change) {
+        if (byConsumer.get(consumer) instanceof Marks marks) {
+            pagedBytes -= marks.paged.heapBytes();
+            change.accept(marks.paged);
+            pagedBytes += marks.paged.heapBytes();
+            recharge(consumer, marks);
+        }
     }
 
     private static QueueConsumer[] live(QueueConsumer[] all) {
@@ -59,56 +95,86 @@ public final class UndeliverableHereIndex {
 
     private void release(QueueConsumer[] all) {
         for (QueueConsumer each : all) {
-            consumers.addRefusals(each, -1);
+            release(each, 1);
+        }
+    }
+
+    private void release(QueueConsumer consumer, int count) {
+        consumers.addRefusals(consumer, -count);
+        if (byConsumer.get(consumer) instanceof Marks marks) {
+            recharge(consumer, marks);
+            if (consumer.refusals() == 0) {
+                byConsumer.remove(consumer);
+            }
         }
     }
 
     public void onPagedOut(QueueEntry entry, long location) {
-        if (entry.refusedBy() != null) {
-            paged.put(PagedIndex.position(location), entry.refusedBy());
+        if (entry.refusedBy() instanceof QueueConsumer[] all) {
+            for (QueueConsumer each : all) {
+                changePaged(each, paged -> paged.put(PagedIndex.position(location), 0));
+            }
             entry.setRefusedBy(null);
         }
     }
 
     /** Returns the consumers that refused the paged message at this location or pinned key; null if none. */
     public QueueConsumer @Nullable [] of(long location) {
-        return paged.isEmpty() ? null : paged.get(PagedIndex.position(location));
+        if (pagedBytes == 0) {
+            return null;
+        }
+        List<QueueConsumer> found = new ArrayList<>(1);
+        byConsumer.forEach((consumer, marks) -> {
+            if (marks.paged.get(PagedIndex.position(location)) != CompactLongIntMap.ABSENT) {
+                found.add(consumer);
+            }
+        });
+        return found.isEmpty() ? null : found.toArray(NONE);
+    }
+
+    private QueueConsumer @Nullable [] take(long location) {
+        QueueConsumer[] all = of(location);
+        if (all != null) {
+            for (QueueConsumer each : all) {
+                changePaged(each, paged -> paged.remove(PagedIndex.position(location)));
+            }
+        }
+        return all;
     }
 
     public void onPagedIn(QueueEntry entry, long location) {
-        if (!paged.isEmpty()) {
-            entry.setRefusedBy(paged.remove(PagedIndex.position(location)));
-        }
+        entry.setRefusedBy(take(location));
     }
 
     public void onPagedRemoved(long position) {
-        if (!paged.isEmpty()) {
-            QueueConsumer[] all = paged.remove(position);
-            if (all != null) {
-                release(all);
-            }
+        if (take(position) instanceof QueueConsumer[] all) {
+            release(all);
         }
     }
 
     public void onMoved(long from, long to) {
-        if (!paged.isEmpty()) {
-            QueueConsumer[] all = paged.remove(from);
-            if (all != null) {
-                paged.put(to, all);
+        if (take(from) instanceof QueueConsumer[] all) {
+            for (QueueConsumer each : all) {
+                changePaged(each, paged -> paged.put(to, 0));
             }
         }
     }
 
     public void onPurged() {
-        paged.values().forEach(this::release);
-        paged.clear();
+        new LinkedHashMap<>(byConsumer).forEach((consumer, marks) -> {
+            int count = marks.paged.size();
+            changePaged(consumer, CompactLongIntMap::clear);
+            release(consumer, count);
+        });
     }
 
     /** Removes a consumer's marks from ready messages. Those on unsettled messages are removed lazily. */
     public void onConsumerEnded(QueueConsumer consumer, ReadyMessages ready) {
-        if (consumer.refusals() == 0) {
+        if (!(byConsumer.remove(consumer) instanceof Marks marks)) {
             return;
         }
+        pagedBytes -= marks.paged.heapBytes();
+        marks.charge.set(0);
         for (int level = 0; level < ready.levels(); level++) {
             ready.forEachResident(level, entry -> {
                 if (entry.isRefusedBy(consumer)) {
@@ -117,12 +183,10 @@ public final class UndeliverableHereIndex {
                 }
             });
         }
-        paged.replaceAll((position, all) -> live(all));
-        paged.values().removeIf(all -> all.length == 0);
     }
 
     /** Estimates the heap that the marks of paged messages use. */
     public long pagedBytes() {
-        return PAGED_MARK_BYTES * paged.size();
+        return pagedBytes;
     }
 }

@@ -24,18 +24,20 @@ import java.util.function.Consumer;
  * @param topologyMemory the virtual host's memory for definitions
  * @param unackedMemory the virtual host's memory for the entries of unacknowledged messages
  * @param searchMemory the virtual host's memory for search indexes
+ * @param deliveryStateMemory the virtual host's memory for the state of returned messages
  * @param topicConsumers the consumers of all subscriptions of each topic
  * @param frozen whether the virtual host is frozen, so that no timer may change its queues
  */
 public record QueueServices(
         Loop loop, LoopMemoryTracker memory, QueueCounters counters, TrafficRecorder traffic,
         Consumer<String> limitAudit, LogRateLimiter skipLog, WorkScheduler matching, Share topologyMemory,
-        Share unackedMemory, Share searchMemory, EventSource events, PerNameCounter topicConsumers,
+        Share unackedMemory, Share searchMemory, Share deliveryStateMemory, EventSource events,
+        PerNameCounter topicConsumers,
         BooleanSupplier frozen) {
     /** Returns the services of a queue whose messages are not part of the broker's traffic. */
     public QueueServices uncounted() {
         return new QueueServices(loop, memory, QueueCounters.NONE, traffic, limitAudit, skipLog, matching,
-                topologyMemory, unackedMemory, searchMemory, events, topicConsumers, frozen);
+                topologyMemory, unackedMemory, searchMemory, deliveryStateMemory, events, topicConsumers, frozen);
     }
 
     /** @param onAvailable runs whenever the allowance is no longer exhausted */

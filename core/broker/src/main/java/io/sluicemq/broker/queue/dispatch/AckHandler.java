@@ -100,13 +100,16 @@ public final class AckHandler {
                 queue.dequeue().failures().onPoisoned();
             }
             queue.observers().onRequeued(entry, failed);
-            if (isUndeliverableHere(outcome)) {
-                queue.undeliverable().add(entry, consumer);
+            if (isUndeliverableHere(outcome) && !queue.undeliverable().add(entry, consumer)) {
+                dispatcher.onRefusalLimit(consumer);
             }
             long requestedMillis = entry.rejection().redeliveryDelayMillis();
             if (requestedMillis == RejectionDetails.DEFAULT_DELAY
                     ? queue.options().redelivery().isEnabled() && backsOff(outcome, consumer, acquiredBefore)
                     : requestedMillis > 0) {
+                if (entry.rejection().description() != null) {
+                    entry.setRejection(RejectionDetails.NONE); // a client's text, which only a dead letter needs
+                }
                 redeliveries.add(entry);
             } else {
                 requeue(entry);

@@ -170,9 +170,24 @@ final class ConsumerMemoryTracker {
     }
 
     private void fail(QueueConsumer consumer) {
+        fail(consumer, "the memory for unacknowledged messages is exhausted after " + consumer.unsettled()
+                + " messages; commit or acknowledge more often, lower the prefetch, or raise limits.message-memory");
+    }
+
+    /**
+     * Closes a consumer whose undeliverable-here marks exceed its share, which frees them. A pause would never end unless
+     * the queue had another consumer. A link has its own limit of refused messages.
+     */
+    void onRefusalLimit(QueueConsumer consumer) {
+        if (!consumer.limitReported() && consumer.isLocal()) {
+            fail(consumer, "the memory for the state of returned messages is exhausted after " + consumer.refusals()
+                    + " messages that are undeliverable to this consumer; reject them instead, or raise"
+                    + " limits.message-memory");
+        }
+    }
+
+    private void fail(QueueConsumer consumer, String reason) {
         consumer.setLimitReported(true);
-        String reason = "the memory for unacknowledged messages is exhausted after " + consumer.unsettled()
-                + " messages; commit or acknowledge more often, lower the prefetch, or raise limits.message-memory";
         queue.services().limitAudit()
                 .accept("delivery from " + queue + " to " + consumer.client() + ", because " + reason);
         // Use a separate task: a protocol on this loop requeues the deliveries at once.

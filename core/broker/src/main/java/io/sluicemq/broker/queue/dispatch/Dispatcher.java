@@ -529,6 +529,11 @@ public final class Dispatcher {
         consumerMemory.failStalledConsumers();
     }
 
+    /** See {@link ConsumerMemoryTracker#onRefusalLimit}. */
+    void onRefusalLimit(QueueConsumer consumer) {
+        consumerMemory.onRefusalLimit(consumer);
+    }
+
     public void onConsumerEnded(QueueConsumer consumer) {
         queue.store().onConsumerEnded(consumer);
         consumerMemory.onEnded(consumer);

@@ -3,7 +3,6 @@ package io.sluicemq.broker.queue.entry;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
-import java.util.TreeSet;
 
 /**
  * The scan position of a filtering consumer or browser in each priority level, plus the messages requeued before that
@@ -11,15 +10,17 @@ import java.util.TreeSet;
  */
 public final class ConsumerCursor {
 
-    /** With more requeued messages than this, the cursor rewinds to the first of them. */
+    /** With more requeued messages in a level, the cursor rewinds to the first of them. */
     private static final int MAX_REQUEUED = 1024;
+    /** A queue with more levels has a lower limit for each. */
+    private static final int JMS_LEVELS = 10;
 
     private long[] positions = {};
 
     /** See {@link #lowerOnRewind}. */
     private long[] scannedBefore = positions;
     /** Sequence numbers requeued before the position, by level; elements may be null. */
-    private final List<TreeSet<Long>> requeued = new ArrayList<>(0);
+    private final List<CompactLongIntMap> requeued = new ArrayList<>(0);
     /** The level for which it awaits a journal read; negative if none. */
     private int readLevel = -1;
     /** Serial number of the last read made for this consumer. */
@@ -85,8 +86,8 @@ public final class ConsumerCursor {
 
     /** Returns the lowest requeued sequence number; {@link Long#MAX_VALUE} if none. */
     public long firstRequeued(int level) {
-        TreeSet<Long> sequences = level < requeued.size() ? requeued.get(level) : null;
-        return sequences == null || sequences.isEmpty() ? Long.MAX_VALUE : sequences.first();
+        CompactLongIntMap sequences = level < requeued.size() ? requeued.get(level) : null;
+        return sequences == null ? Long.MAX_VALUE : sequences.firstKey();
     }
 
     /** Returns the lowest sequence number not yet scanned. */
@@ -114,7 +115,7 @@ public final class ConsumerCursor {
     public long skipTo(int level, long sequence) {
         long skipped = Math.max(0, sequence - position(level));
         for (; firstRequeued(level) < sequence; skipped++) {
-            requeued.get(level).pollFirst();
+            requeued.get(level).remove(firstRequeued(level));
         }
         advanceTo(level, sequence);
         return skipped;
@@ -151,14 +152,14 @@ public final class ConsumerCursor {
         while (requeued.size() <= level) {
             requeued.add(null);
         }
-        TreeSet<Long> sequences = requeued.get(level);
+        CompactLongIntMap sequences = requeued.get(level);
         if (sequences == null) {
-            sequences = new TreeSet<>();
+            sequences = new CompactLongIntMap();
             requeued.set(level, sequences);
         }
-        sequences.add(sequence);
-        if (sequences.size() > MAX_REQUEUED) {
-            positions[level] = sequences.first();
+        sequences.put(sequence, 0);
+        if (sequences.size() > MAX_REQUEUED / Math.ceilDiv(requeued.size(), JMS_LEVELS)) {
+            positions[level] = sequences.firstKey();
             sequences.clear();
         }
     }

@@ -17,21 +17,24 @@ public record MessageMemoryLimits(long budgetBytes) {
     private static final long MIN_CONVERSION_BYTES = 1 << 20;
     /** Covers the common prefetch of 1,000 messages. */
     private static final long MIN_UNACKED_ENTRY_BYTES = 512 << 10;
+    /** Covers the return of as many messages. */
+    private static final long MIN_DELIVERY_STATE_BYTES = 16 << 10;
     private static final long MAX_DUPLICATE_ID_CACHE_BYTES = 16 << 20;
 
     /** Returns the initial capacities. The server replaces those that have a setting of their own. */
     Map<Resource, Long> capacities() {
-        return Map.of(
-                Resource.TOPOLOGY_MEMORY, Quota.UNLIMITED,
-                Resource.CONNECTION_MEMORY, Quota.UNLIMITED,
-                Resource.BLOCKED_PUBLISH_DISK, 1L << 30,
-                Resource.CONVERSION_MEMORY, conversionBytes(),
-                Resource.XA_MEMORY, xaBytes(),
-                Resource.TRANSACTION_MEMORY, unpageableTransactionBytes(),
-                Resource.UNACKNOWLEDGED_MEMORY, unackedEntryBytes(),
-                Resource.SEARCH_INDEX_MEMORY, searchIndexBytes(),
-                Resource.DUPLICATE_IDS, duplicateIdCacheBytes(),
-                Resource.PRODUCER_SEQUENCES, duplicateIdCacheBytes());
+        return Map.ofEntries(
+                Map.entry(Resource.DELIVERY_STATE_MEMORY, deliveryStateBytes()),
+                Map.entry(Resource.TOPOLOGY_MEMORY, Quota.UNLIMITED),
+                Map.entry(Resource.CONNECTION_MEMORY, Quota.UNLIMITED),
+                Map.entry(Resource.BLOCKED_PUBLISH_DISK, 1L << 30),
+                Map.entry(Resource.CONVERSION_MEMORY, conversionBytes()),
+                Map.entry(Resource.XA_MEMORY, xaBytes()),
+                Map.entry(Resource.TRANSACTION_MEMORY, unpageableTransactionBytes()),
+                Map.entry(Resource.UNACKNOWLEDGED_MEMORY, unackedEntryBytes()),
+                Map.entry(Resource.SEARCH_INDEX_MEMORY, searchIndexBytes()),
+                Map.entry(Resource.DUPLICATE_IDS, duplicateIdCacheBytes()),
+                Map.entry(Resource.PRODUCER_SEQUENCES, duplicateIdCacheBytes()));
     }
 
     // ---- thresholds of the total usage
@@ -124,6 +127,11 @@ public record MessageMemoryLimits(long budgetBytes) {
     /** The entries of all unacknowledged messages. */
     long unackedEntryBytes() {
         return Math.max(MIN_UNACKED_ENTRY_BYTES, budgetBytes / 2);
+    }
+
+    /** The delivery counts of paged messages, and the marks of messages that are undeliverable to a consumer. */
+    long deliveryStateBytes() {
+        return Math.max(MIN_DELIVERY_STATE_BYTES, budgetBytes / 8);
     }
 
     /** Unsent deliveries up to {@link MemoryBudget#LARGE_BYTES}. */

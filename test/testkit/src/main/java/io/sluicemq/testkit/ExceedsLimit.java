@@ -1,0 +1,18 @@
+package io.sluicemq.testkit;
+
+import java.lang.annotation.ElementType;
+import java.lang.annotation.Retention;
+import java.lang.annotation.RetentionPolicy;
+import java.lang.annotation.Target;
+
+/**
+ * Marks a test that drives the broker beyond a limit of {@code docs/internals/limits.md}, and meanwhile shows that another
+ * client proceeds. It does so by calling a method whose name starts with {@code assertBystander}.
+ */
+@Retention(RetentionPolicy.SOURCE)
+@Target(ElementType.METHOD)
+public @interface ExceedsLimit {
+
+    /** The start of the first cell of each limit's row, without backticks and link targets. */
+    String[] value();
+}
