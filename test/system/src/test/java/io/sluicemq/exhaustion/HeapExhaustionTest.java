@@ -26,6 +26,8 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.concurrent.CountDownLatch;
+import java.util.concurrent.TimeUnit;
 import java.util.function.IntFunction;
 import java.util.stream.IntStream;
 import javax.transaction.xa.XAException;
@@ -218,6 +220,33 @@ class HeapExhaustionTest {
 
         assertShareUsed(Resource.UNACKNOWLEDGED_MEMORY);
         assertIsolatedAndRecovered(Resource.UNACKNOWLEDGED_MEMORY);
+    }
+
+    @ParameterizedTest
+    @EnumSource
+    @Exhausts(resource = Resource.PREFETCH_RESERVE, by = {ONE_LARGE_HOLDER, MANY_SMALL_HOLDERS})
+    void shouldLeaveThePrefetchReserveToSmallerPrefetches(By by) throws Exception {
+        publish(control, declare("q", null), 25_000);
+        publish(control, declare("batch", null), 100);
+        control.waitForConfirmsOrDie(TestDeadline.MILLIS);
+        for (int i = 0; i < 10; i++) {
+            connect().createChannel().basicConsume("q", (_, _) -> {}, _ -> {});
+        }
+        assertShareUsed(Resource.UNACKNOWLEDGED_MEMORY);
+        for (int i = 0; i < holders(by, 20); i++) {
+            Channel channel = connect().createChannel();
+            channel.basicQos(by == ONE_LARGE_HOLDER ? 3_000 : 500);
+            channel.basicConsume("q", (_, _) -> {}, _ -> {});
+        }
+        ExhaustedBroker.eventually().until(() -> broker.usage(Resource.PREFETCH_RESERVE).used() > 0);
+
+        CountDownLatch batch = new CountDownLatch(100);
+        Channel small = connect().createChannel();
+        small.basicQos(100);
+        small.basicConsume("batch", (_, _) -> batch.countDown(), _ -> {});
+
+        assertThat(batch.await(TestDeadline.SECONDS, TimeUnit.SECONDS)).isTrue();
+        assertIsolatedAndRecovered(Resource.PREFETCH_RESERVE);
     }
 
     @ParameterizedTest

@@ -11,6 +11,8 @@ public enum Resource {
 
     UNACKNOWLEDGED_MEMORY(Unit.BYTES, "memory for unacknowledged messages", "consumers receive one message at a time"),
 
+    PREFETCH_RESERVE(Unit.BYTES, "the reserve for finite prefetches", "consumers receive less than their prefetch"),
+
     DELIVERY_STATE_MEMORY(Unit.BYTES, "memory for the state of returned messages",
             "delivery counts are evicted, and consumers that refuse further messages are closed"),
 

@@ -392,6 +392,7 @@ class StreamQueueTest {
 
     private void limitUnacknowledgedMemory(long bytes) {
         broker.engine.context(0).memory().budget().of(Resource.UNACKNOWLEDGED_MEMORY).capacity(bytes);
+        broker.engine.context(0).memory().budget().of(Resource.PREFETCH_RESERVE).capacity(0);
     }
 
     @Test

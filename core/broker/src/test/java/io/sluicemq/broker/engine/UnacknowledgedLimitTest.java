@@ -24,6 +24,7 @@ class UnacknowledgedLimitTest {
     void shouldNameTheLimitOnlyToAConsumerThatWaitsForMore(String behavior, int errors) {
         TestBroker broker = new TestBroker(2);
         broker.engine.context(0).memory().budget().of(Resource.UNACKNOWLEDGED_MEMORY).capacity(600 << 10);
+        broker.engine.context(0).memory().budget().of(Resource.PREFETCH_RESERVE).capacity(0);
         TestClient client = broker.connect(0);
         client.declares("q", Map.of());
         IntStream.range(0, COUNT).forEach(_ -> client.publishes(TestBroker.message("", "q", "m")));
@@ -58,6 +59,7 @@ class UnacknowledgedLimitTest {
     void shouldTimeOutOnlyAConsumerThatCannotContinue(String behavior, int seconds, int errors) {
         TestBroker broker = new TestBroker(2);
         broker.engine.context(0).memory().budget().of(Resource.UNACKNOWLEDGED_MEMORY).capacity(32 << 10);
+        broker.engine.context(0).memory().budget().of(Resource.PREFETCH_RESERVE).capacity(0);
         TestClient client = broker.connect(0);
         client.declares("q", Map.of());
         IntStream.range(0, 300).forEach(_ -> client.publishes(TestBroker.message("", "q", "m")));
@@ -88,5 +90,34 @@ class UnacknowledgedLimitTest {
 
         assertThat(consumer.deliveries).hasSizeBetween(50, 250);
         assertThat(reasons).hasSize(errors).allMatch(reason -> reason.contains("limits.message-memory"));
+    }
+
+    @ParameterizedTest
+    @CsvSource({"0, false", "0, true", "65535, false", "600, false"})
+    void shouldServeASmallPrefetchBeforeLargerOnes(int largePrefetch, boolean grantsCredit) {
+        TestBroker broker = new TestBroker(2);
+        var budget = broker.engine.context(0).memory().budget();
+        budget.of(Resource.UNACKNOWLEDGED_MEMORY).capacity(128 << 10);
+        budget.of(Resource.PREFETCH_RESERVE).capacity(256 << 10);
+        TestClient client = broker.connect(0);
+        for (String queue : List.of("bulk", "batch")) {
+            client.declares(queue, Map.of());
+            IntStream.range(0, 1500).forEach(_ -> client.publishes(TestBroker.message("", queue, "m")));
+        }
+        IntStream.range(0, 10).forEach(_ -> broker.connect(1).consumes("bulk", largePrefetch));
+        long reserveBefore = budget.of(Resource.PREFETCH_RESERVE).used();
+
+        TestConsumer batch = grantsCredit
+                ? client.subscribes(ConsumerFilterTest.spec("batch", null, false), new TestConsumer(client))
+                : client.consumes("batch", 200);
+        if (grantsCredit) {
+            client.does(() -> batch.port.limit(200));
+        }
+
+        assertThat(batch.deliveries).hasSize(200);
+        assertThat(budget.of(Resource.PREFETCH_RESERVE).used()).isGreaterThan(reserveBefore);
+        client.does(() -> batch.port.pause(PauseReason.REQUESTED));
+        client.settlesAll(List.copyOf(batch.deliveries), Outcome.ACCEPTED);
+        assertThat(budget.of(Resource.PREFETCH_RESERVE).used()).isEqualTo(reserveBefore);
     }
 }

@@ -26,6 +26,7 @@ class HeapPlanTest {
                 }
                 case DUPLICATE_IDS, PRODUCER_SEQUENCES -> each.capacity();
                 case INPUT_MEMORY, XA_MEMORY, TRANSACTION_MEMORY, UNACKNOWLEDGED_MEMORY, DELIVERY_STATE_MEMORY,
+                        PREFETCH_RESERVE,
                         CONVERSION_MEMORY -> {
                     assertThat(each.capacity()).isLessThan(plan.messageBytes());
                     yield 0; // a part of message memory

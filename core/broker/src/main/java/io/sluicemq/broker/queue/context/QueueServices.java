@@ -6,6 +6,7 @@ import io.sluicemq.base.Loop;
 import io.sluicemq.base.PerNameCounter;
 import io.sluicemq.base.WorkScheduler;
 import io.sluicemq.base.resource.Holder;
+import io.sluicemq.base.resource.Resource;
 import io.sluicemq.base.resource.Share;
 import io.sluicemq.broker.observe.event.EventSource;
 import io.sluicemq.broker.observe.metrics.QueueCounters;
@@ -43,6 +44,7 @@ public record QueueServices(
     /** @param onAvailable runs whenever the allowance is no longer exhausted */
     public UnackedAllowance newAllowance(Holder holder, Runnable onAvailable) {
         return new UnackedAllowance(loop, unackedMemory.ledger().share(holder),
+                memory.budget().of(Resource.PREFETCH_RESERVE).share(holder),
                 change -> counters.add(Counter.UNACKED_LIMITS_REACHED, change), onAvailable);
     }
 }

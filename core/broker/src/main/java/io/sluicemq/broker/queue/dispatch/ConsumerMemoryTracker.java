@@ -54,7 +54,7 @@ final class ConsumerMemoryTracker {
     /** Call directly after {@link QueueConsumer#onDelivered}. */
     void onDelivered(QueueConsumer consumer, Message message) {
         if (!consumer.isPresettled()) {
-            allowance(consumer).add(queue.store().unackedBytes(message));
+            allowance(consumer).add(queue.store().unackedBytes(message), consumer.remainingCredit());
             mayBeExhausted |= allowance(consumer).isExhausted();
         }
         if (consumer.hasEnded()) {

@@ -465,6 +465,11 @@ public class QueueConsumer {
         }
     }
 
+    /** Returns how many further messages it is known to accept; about {@link Integer#MAX_VALUE} without a limit. */
+    public int remainingCredit() {
+        return pooledCredit ? granted : Math.clamp(limit - delivered, 0, Math.max(0, credit));
+    }
+
     /** Estimates how many messages a consumer without free credit accepts at a time; 0 if that is unknown. */
     public long effectivePrefetch() {
         return isPresettled() ? largestGrant : Math.max(1, unsettled);

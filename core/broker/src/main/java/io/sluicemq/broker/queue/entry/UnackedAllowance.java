@@ -9,6 +9,9 @@ import java.util.function.IntConsumer;
 /**
  * The memory that one connection's unacknowledged messages from one queue use even after paging. Beyond a fixed
  * minimum, it is reserved in blocks from the connection's share. Owned by the queue's loop.
+ *
+ * <p>If that share is exhausted, it continues in the prefetch reserve while the consumer's whole prefetch would still fit
+ * there. An unlimited prefetch never does, and a large one leaves enough for a smaller one.
  */
 @LoopOwned
 public final class UnackedAllowance {
@@ -21,9 +24,14 @@ public final class UnackedAllowance {
     private final IntConsumer exhaustedCount;
     private final Runnable retryLater;
     private final Share share;
+    private final Share reserve;
     private final Runnable onAvailable;
     private long usedBytes;
     private long reservedBytes;
+    /** The part of {@link #reservedBytes} that comes from the {@link #reserve}. It is returned first. */
+    private long bytesFromReserve;
+    /** The memory that the whole prefetch of the latest receiver needs. */
+    private long prefetchBytes;
     private int messages;
     private boolean exhausted;
     /** The number of active consumers that refer to it. */
@@ -33,8 +41,9 @@ public final class UnackedAllowance {
      * @param exhaustedCount receives 1 when the allowance becomes exhausted, and -1 when that ends
      * @param onAvailable runs whenever the allowance is no longer exhausted
      */
-    public UnackedAllowance(Loop loop, Share share, IntConsumer exhaustedCount, Runnable onAvailable) {
+    public UnackedAllowance(Loop loop, Share share, Share reserve, IntConsumer exhaustedCount, Runnable onAvailable) {
         this.share = share;
+        this.reserve = reserve;
         this.exhaustedCount = exhaustedCount;
         this.retryLater = () -> loop.execute(this::retry);
         this.onAvailable = onAvailable;
@@ -62,10 +71,19 @@ public final class UnackedAllowance {
         return bytes < QueueEntry.MIN_PAGEABLE_BYTES ? bytes : Message.OVERHEAD_BYTES;
     }
 
+    /** Adds a message that no prefetch limits. */
     public void add(int entryBytes) {
+        add(entryBytes, Integer.MAX_VALUE);
+    }
+
+    /** @param remainingCredit how many further messages the receiver accepts without acknowledging one */
+    public void add(int entryBytes, int remainingCredit) {
         messages++;
         usedBytes += entryBytes;
-        if (!exhausted && !ensureCapacity()) {
+        prefetchBytes = usedBytes + (long) remainingCredit * entryBytes;
+        if (exhausted) {
+            retry();
+        } else if (!ensureCapacity()) {
             exhausted = true;
             exhaustedCount.accept(1);
         }
@@ -78,7 +96,10 @@ public final class UnackedAllowance {
         long surplus = messages == 0 ? reservedBytes : reservedBytes - usedBytes - blockBytes();
         if (surplus > 0 && (messages == 0 || surplus >= blockBytes())) {
             reservedBytes -= surplus;
-            share.release(surplus);
+            long repaid = Math.min(surplus, bytesFromReserve);
+            bytesFromReserve -= repaid;
+            reserve.release(repaid);
+            share.release(surplus - repaid);
         }
     }
 
@@ -87,6 +108,7 @@ public final class UnackedAllowance {
         if (exhausted && ensureCapacity()) {
             exhausted = false;
             share.ledger().cancelWait(retryLater);
+            reserve.ledger().cancelWait(retryLater);
             exhaustedCount.accept(-1);
             onAvailable.run();
         }
@@ -103,11 +125,21 @@ public final class UnackedAllowance {
             if (block > MIN_BYTES && block > share.headroom()) {
                 block = MIN_BYTES;
             }
-            if (!share.acquireOrWait(block, retryLater)) {
+            if (!share.acquireOrWait(block, retryLater) && !acquireFromReserve(block)) {
                 return false;
             }
             reservedBytes += block;
         }
+        return true;
+    }
+
+    private boolean acquireFromReserve(long block) {
+        if (prefetchBytes > reserve.maxLimit() || !reserve.fitsOrWait(prefetchBytes, retryLater)
+                || !reserve.acquireOrWait(block, retryLater)) {
+            return false;
+        }
+        bytesFromReserve += block;
+        share.ledger().cancelWait(retryLater);
         return true;
     }
 }

@@ -32,6 +32,7 @@ public record MessageMemoryLimits(long budgetBytes) {
                 Map.entry(Resource.XA_MEMORY, xaBytes()),
                 Map.entry(Resource.TRANSACTION_MEMORY, unpageableTransactionBytes()),
                 Map.entry(Resource.UNACKNOWLEDGED_MEMORY, unackedEntryBytes()),
+                Map.entry(Resource.PREFETCH_RESERVE, prefetchReserveBytes()),
                 Map.entry(Resource.SEARCH_INDEX_MEMORY, searchIndexBytes()),
                 Map.entry(Resource.DUPLICATE_IDS, duplicateIdCacheBytes()),
                 Map.entry(Resource.PRODUCER_SEQUENCES, duplicateIdCacheBytes()));
@@ -127,6 +128,11 @@ public record MessageMemoryLimits(long budgetBytes) {
     /** The entries of all unacknowledged messages. */
     long unackedEntryBytes() {
         return Math.max(MIN_UNACKED_ENTRY_BYTES, budgetBytes / 2);
+    }
+
+    /** Further entries, which only consumers with a finite prefetch can use. */
+    long prefetchReserveBytes() {
+        return budgetBytes / 8;
     }
 
     /** The delivery counts of paged messages, and the marks of messages that are undeliverable to a consumer. */
