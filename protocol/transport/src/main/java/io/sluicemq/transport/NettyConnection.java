@@ -375,6 +375,16 @@ final class NettyConnection extends ChannelInboundHandlerAdapter implements Tran
     }
 
     @Override
+    public boolean isOutputAdvancing() {
+        return account.isOutputAdvancing();
+    }
+
+    @Override
+    public int outputWindowBytes() {
+        return account.windowBytes();
+    }
+
+    @Override
     public boolean beforeStaging(StagedOutput layer) {
         output.beforeStaging(layer);
         return true;

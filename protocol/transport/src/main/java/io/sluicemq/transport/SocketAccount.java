@@ -1,5 +1,7 @@
 package io.sluicemq.transport;
 
+import io.netty.channel.epoll.EpollSocketChannel;
+import io.netty.channel.epoll.EpollTcpInfo;
 import io.sluicemq.base.LogEvent;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
@@ -7,6 +9,7 @@ import io.sluicemq.base.resource.ConnectionTable;
 import io.sluicemq.base.resource.Holder;
 import io.sluicemq.base.resource.Resource;
 import io.sluicemq.base.resource.Share;
+import java.time.Duration;
 import java.util.Objects;
 import java.util.concurrent.RejectedExecutionException;
 import org.jspecify.annotations.Nullable;
@@ -33,6 +36,15 @@ final class SocketAccount {
     /** Blocked producers are closed last: only if their input keeps the consumers that could unblock them waiting. */
     private static final int MAX_BLOCKED_STALLS = 15;
 
+    /** TCP reopens a window in steps of up to 128 KiB, so a peer that reads 8 kB per second shows nothing for 16 s. */
+    private static final Duration READ_TIMEOUT = Duration.ofSeconds(30);
+
+    /** Without the kernel's statistics, progress shows only once its send buffer has drained too. */
+    private static final Duration WRITE_TIMEOUT = READ_TIMEOUT.multipliedBy(2);
+
+    /** Ends a deliberate trickle, which completes no buffer. */
+    private static final Duration TRICKLE_TIMEOUT = Duration.ofMinutes(5);
+
     private final SocketBudget budget;
     private final boolean accepted;
     private final Runnable onMemoryAvailable = () -> post(() -> connection().output().scheduleFlush());
@@ -55,6 +67,8 @@ final class SocketAccount {
     private long inputBytes;
     private boolean progressed;
     private int stalls;
+    /** Counts the timer's periods instead of reading the clock, so that a pause of the broker closes nobody. */
+    private long idleNanos;
     private Loop.@Nullable Timer stallTimer;
 
     SocketAccount(SocketBudget budget, Holder source, ConnectionTable.@Nullable Entry handshake) {
@@ -220,6 +234,17 @@ final class SocketAccount {
         return outputBytes > 0;
     }
 
+    boolean isOutputAdvancing() {
+        if (outputBytes == 0 || progressed || idleNanos < READ_TIMEOUT.toNanos()) {
+            return outputBytes > 0;
+        } else if (connection().channel() instanceof EpollSocketChannel socket && socket.isOpen()) {
+            EpollTcpInfo tcp = socket.tcpInfo();
+            return idleNanos < TRICKLE_TIMEOUT.toNanos()
+                    && Math.max(tcp.lastDataSent(), tcp.lastAckRecv()) < READ_TIMEOUT.toMillis();
+        }
+        return idleNanos < WRITE_TIMEOUT.toNanos();
+    }
+
     /** Charges a buffer that the socket could not take at once, or releases it if the argument is negative. */
     void addOutput(long deltaBytes) {
         if (!closed) {
@@ -257,8 +282,10 @@ final class SocketAccount {
 
     private void checkStall() {
         stallTimer = null;
+        idleNanos = progressed || outputBytes == 0 ? 0 : idleNanos + SocketBudget.STALL_NANOS;
         boolean stalled = !progressed && !exempt && outputBytes + inputBytes > 0
-                && (isExhausted() || budget.wasExhausted(memory.holder(), connection().loop().nanoTime()));
+                && (isExhausted() || budget.wasExhausted(memory.holder(), connection().loop().nanoTime()))
+                && !isOutputAdvancing();
         stalls = stalled ? stalls + 1 : 0;
         if (stalled && (outputBytes > 0 || !connection().input().isBlockedByBroker() || stalls >= MAX_BLOCKED_STALLS)) {
             abortForMemory();

@@ -38,7 +38,7 @@ public final class SocketBudget {
 
     private static final int MIN_WINDOW_BYTES = 4 << 10;
 
-    /** How long a client may leave its buffers unchanged while its holder has no direct memory left. */
+    /** The interval between the checks of whether a socket that holds buffers has stalled. */
     static final long STALL_NANOS = TimeUnit.SECONDS.toNanos(2);
 
     /**

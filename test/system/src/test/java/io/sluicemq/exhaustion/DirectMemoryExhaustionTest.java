@@ -74,6 +74,13 @@ class DirectMemoryExhaustionTest {
         }
     }
 
+    /** A part of 64 KiB for each subscriber would exceed the limit, and the healthy one would wait for their timeouts. */
+    @Test
+    @Tag("full")
+    void shouldSendALargeBodyInPartsThatFit() throws Exception {
+        assertStalledSubscribersFit(32, 130, 600_000);
+    }
+
     @Test
     @Tag("full")
     void shouldRefuseToStartWithTooLittleDirectMemory() {

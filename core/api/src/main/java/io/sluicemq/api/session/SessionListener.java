@@ -6,6 +6,11 @@ public interface SessionListener {
     /** Asks the protocol to close the connection and report the reason to the peer. */
     void onCloseRequested(String reason);
 
+    /** Returns whether output waits for a peer that still reads, however slowly. */
+    default boolean isOutputAdvancing() {
+        return false;
+    }
+
     /** Asks the protocol to close a connection whose peer does not read, releasing every {@link OutputHold}. */
     default void onOutputStalled(String reason) {
         onCloseRequested(reason);

@@ -27,6 +27,16 @@ public interface LayeredConnection extends TransportConnection {
     }
 
     @Override
+    default boolean isOutputAdvancing() {
+        return socket().isOutputAdvancing();
+    }
+
+    @Override
+    default int outputWindowBytes() {
+        return socket().outputWindowBytes();
+    }
+
+    @Override
     default boolean isReading() {
         return socket().isReading();
     }

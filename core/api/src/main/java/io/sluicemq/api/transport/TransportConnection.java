@@ -26,6 +26,16 @@ public interface TransportConnection {
         return !isWritable();
     }
 
+    /** Returns whether output waits for a peer that still reads, however slowly. */
+    default boolean isOutputAdvancing() {
+        return false;
+    }
+
+    /** Returns the most bytes to write at once, where the protocol can choose. It is at least 4 KiB. */
+    default int outputWindowBytes() {
+        return Integer.MAX_VALUE;
+    }
+
     /**
      * Returns false if reads are paused, by the protocol or because the peer does not read its output. Missing input
      * then does not mean that the peer is idle.

@@ -280,7 +280,7 @@ final class QueueJournalAdapter implements QueueJournal {
         long bytes = withoutChunks(positions, count, sizeBytes);
         boolean large = bytes / count >= OutputHold.MIN_BYTES;
         if (large) {
-            memory.budget().unsent().admitRead(storage.loop(), bytes,
+            memory.budget().unsent().admitRead(storage.loop(), queue.holder(), bytes,
                     () -> startRead(positions, count, bytes, true, batch));
         } else {
             startRead(positions, count, bytes, false, batch);
@@ -354,7 +354,7 @@ final class QueueJournalAdapter implements QueueJournal {
             public void onComplete(int records, @Nullable IOException failure) {
                 batch.onComplete(decoded, decodeError == null ? failure : decodeError);
                 if (large) {
-                    memory.budget().unsent().onReadCompleted(bytes);
+                    memory.budget().unsent().onReadCompleted(queue.holder(), bytes);
                 }
             }
         });

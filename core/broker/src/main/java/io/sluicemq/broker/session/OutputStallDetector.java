@@ -15,16 +15,18 @@ final class OutputStallDetector {
     private static final Logger LOG = LoggerFactory.getLogger(OutputStallDetector.class);
 
     private static final int TIMEOUT_SECONDS = 10;
+    private static final int TRICKLE_TIMEOUT_SECONDS = 300;
     /** More than heartbeats and a deliberate trickle produce. */
     private static final long MIN_PROGRESS_BYTES = 256 << 10;
 
-    private static final String REASON = "the client read less than " + (MIN_PROGRESS_BYTES >> 10) + " KiB in "
-            + TIMEOUT_SECONDS + " s while other clients waited for the memory of its deliveries";
+    private static final String REASON =
+            "the client stopped reading while other clients waited for the memory of its deliveries";
 
     private final ServerSession session;
     private final SessionListener listener;
     private long sentBytes;
     private long progressNanos;
+    private long advancedNanos;
     private boolean stalled;
 
     OutputStallDetector(ServerSession session, SessionListener listener) {
@@ -36,10 +38,15 @@ final class OutputStallDetector {
     void check(boolean continued) {
         long sent = listener.details().sentBytes();
         long now = session.loop().nanoTime();
+        if (listener.isOutputAdvancing()) {
+            advancedNanos = now;
+        }
         if (!continued || sent - sentBytes >= MIN_PROGRESS_BYTES) {
             sentBytes = sent;
             progressNanos = now;
-        } else if (!stalled && now - progressNanos >= TimeUnit.SECONDS.toNanos(TIMEOUT_SECONDS)) {
+            advancedNanos = now;
+        } else if (!stalled && (now - advancedNanos >= TimeUnit.SECONDS.toNanos(TIMEOUT_SECONDS)
+                || now - progressNanos >= TimeUnit.SECONDS.toNanos(TRICKLE_TIMEOUT_SECONDS))) {
             stalled = true;
             session.context().counters().increment(Counter.STALLED_CONNECTIONS_CLOSED);
             LogEvent.OUTPUT_STALLED.log(LOG, "Closing connection {}: {}", session.description(), REASON);

@@ -217,7 +217,7 @@ public final class ServerSession implements BrokerSession, QueueOwner, UnsentMes
 
     @Override
     public OutputHold holdOutput(byte[] content) {
-        return context.memory().budget().unsent().hold(this, content, content.length, false);
+        return context.memory().budget().unsent().hold(holder(), this, content, content.length, false);
     }
 
     @Override

@@ -2,6 +2,8 @@ package io.sluicemq.broker.engine;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.sluicemq.api.auth.UserAccess;
+import io.sluicemq.api.auth.UserPrincipal;
 import io.sluicemq.api.consumer.ConsumerSpec;
 import io.sluicemq.api.consumer.Delivery;
 import io.sluicemq.api.message.Message;
@@ -67,6 +69,19 @@ class UnsentMessageBudgetTest {
 
         all.getFirst().client.closes();
         assertThat(all.get(2).deliveries).hasSize(1);
+    }
+
+    @Test
+    void shouldReadForAnotherApplicationWhileSlowReadersHoldTheMemory() {
+        publishLarge();
+        TestClient other = broker.connect(0, UserPrincipal.named("other", UserAccess.ALL));
+        other.declaresDurable("own", Map.of());
+        other.publishes(JournaledTestBroker.persistent("own", LARGE));
+        pageOutEverything();
+
+        assertThat(QUEUES.stream().map(queue -> stalled(queue, false)).toList().getLast().deliveries).isEmpty();
+
+        assertThat(stalled("own", false).deliveries).hasSize(1);
     }
 
     @Test

@@ -66,7 +66,7 @@ final class ConsumerMemoryTracker {
         if (message.sizeBytes() >= OutputHold.MIN_BYTES || message.chunks() != null) {
             consumer.unsent().add(consumer.writtenBytes() + consumer.unwrittenBytes(), message.sizeBytes(),
                     message.chunks() != null && message.chunks().heapBytes() == 0,
-                    queue.memory().holdOutput(consumer.client(), message,
+                    queue.memory().holdOutput(queue.holder(), consumer.client(), message,
                             queue.store().leavesMessagesCharged(consumer)));
         }
     }

@@ -85,7 +85,8 @@ final class PendingGets {
 
     private void complete(QueueEntry entry, Consumer<QueueEntry> removeFromReady) {
         QueueConsumer receiver = gets.poll().receiver;
-        OutputHold hold = queue.memory().holdOutput(null, entry.queuedMessage(), !receiver.isPresettled());
+        OutputHold hold =
+                queue.memory().holdOutput(queue.holder(), null, entry.queuedMessage(), !receiver.isPresettled());
         removeFromReady.accept(entry);
         dispatcher.assign(entry, receiver);
         entry.setRemaining(queue.ready().size());

@@ -53,7 +53,8 @@ public final class UnackedMessageReader implements QueueJournal.MessageReadCallb
             return;
         }
         // After a failure the caller requeues the message, and its page-in reports the error.
-        OutputHold hold = message == null ? OutputHold.NONE : queue.memory().holdOutput(null, message, false);
+        OutputHold hold =
+                message == null ? OutputHold.NONE : queue.memory().holdOutput(queue.holder(), null, message, false);
         queue.loop().send(caller, () -> {
             callback.accept(message);
             caller.send(queue.loop(), hold::release);

@@ -7,6 +7,7 @@ import io.sluicemq.api.message.Message;
 import io.sluicemq.api.session.OutputHold;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
+import io.sluicemq.base.resource.Holder;
 import io.sluicemq.broker.observe.metrics.LoopCounters;
 import io.sluicemq.broker.resource.container.MessageContainer;
 import java.util.Collection;
@@ -120,11 +121,11 @@ public final class LoopMemoryTracker {
      * @param client the identity of the receiving connection; null if the hold ends without its help
      * @param retained whether the queue {@linkplain #retain retains} the message meanwhile
      */
-    public OutputHold holdOutput(@Nullable ConnectionIdentity client, Message message, boolean retained) {
+    public OutputHold holdOutput(Holder queue, @Nullable ConnectionIdentity client, Message message, boolean retained) {
         byte[] content = message.headerBytes() > message.bodyBytes() || message.chunks() != null
                 ? message.header()
                 : message.body();
-        OutputHold hold = budget.unsent().hold(
+        OutputHold hold = budget.unsent().hold(queue,
                 client instanceof UnsentMessageBudget.Receiver receiver ? receiver : null,
                 content, message.memoryBytes(), retained);
         if (!(message.chunks() instanceof ChunkedBody body) || !body.retain()) {

@@ -7,12 +7,15 @@ import io.sluicemq.api.session.OutputHold;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.base.OneShotTimer;
+import io.sluicemq.base.resource.Holder;
 import io.sluicemq.broker.observe.metrics.LoopCounters;
 import java.util.ArrayDeque;
+import java.util.HashMap;
 import java.util.IdentityHashMap;
 import java.util.LinkedHashMap;
 import java.util.LinkedHashSet;
 import java.util.Map;
+import java.util.SequencedMap;
 import java.util.Set;
 import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
@@ -24,6 +27,9 @@ import org.jspecify.annotations.Nullable;
  * <p>A journal read of large messages waits until it fits into its size class, or the class is empty. There are two
  * classes, so that one huge message does not delay moderate ones. While a read or a publisher waits, connections that
  * hold memory of that class and do not read are closed, so the wait always ends.
+ *
+ * <p>Readers that are merely slow stay connected, so the queues of other applications must not wait for them. Applications
+ * take turns, and one that holds nothing may exceed the moderate class by a quarter.
  */
 @LoopOwned
 public final class UnsentMessageBudget {
@@ -47,12 +53,18 @@ public final class UnsentMessageBudget {
 
     private static final class SizeClass {
         final long maxBytes;
-        final ArrayDeque<PendingRead> waiting = new ArrayDeque<>();
+        final SequencedMap<Holder, ArrayDeque<PendingRead>> waiting = new LinkedHashMap<>();
+        /** The number of reads and holds of each application's queues. */
+        final Map<Holder, Integer> uses = new HashMap<>();
         long usedBytes;
         int checksWithoutRead;
 
         SizeClass(long maxBytes) {
             this.maxBytes = maxBytes;
+        }
+
+        void addUses(Holder holder, int delta) {
+            uses.merge(holder.enclosing(Holder.Kind.APPLICATION), delta, (a, b) -> a + b == 0 ? null : a + b);
         }
     }
 
@@ -100,13 +112,13 @@ public final class UnsentMessageBudget {
      * @param receiver null if the hold ends without a client's help
      * @param retained whether a queue counts the message in message memory meanwhile
      */
-    public OutputHold hold(@Nullable Receiver receiver, byte[] content, long bytes, boolean retained) {
+    public OutputHold hold(Holder holder, @Nullable Receiver receiver, byte[] content, long bytes, boolean retained) {
         if (bytes < OutputHold.MIN_BYTES) {
             return OutputHold.NONE;
         }
         Hold hold = new Hold(receiver, content, bytes, retained);
-        home.execute(() -> hold.count(1));
-        return () -> home.execute(() -> hold.count(-1));
+        home.execute(() -> hold.count(holder, 1));
+        return () -> home.execute(() -> hold.count(holder, -1));
     }
 
     private final class Hold {
@@ -123,7 +135,8 @@ public final class UnsentMessageBudget {
             this.retained = retained;
         }
 
-        void count(int delta) {
+        void count(Holder holder, int delta) {
+            sizeClass(bytes).addUses(holder, delta);
             HeldContent content = contents.computeIfAbsent(array, key -> new HeldContent(bytes));
             long before = content.chargedBytes();
             if (content.holds == 0 || content.holds + delta == 0) {
@@ -147,18 +160,20 @@ public final class UnsentMessageBudget {
     }
 
     /** Runs {@code start} on {@code here} when the read is admitted. {@link #onReadCompleted} must follow. */
-    public void admitRead(Loop here, long bytes, Runnable start) {
+    public void admitRead(Loop here, Holder queue, long bytes, Runnable start) {
         home.execute(() -> {
-            sizeClass(bytes).waiting.add(new PendingRead(bytes, () -> here.execute(start)));
+            sizeClass(bytes).waiting.computeIfAbsent(queue.enclosing(Holder.Kind.APPLICATION), _ -> new ArrayDeque<>())
+                    .add(new PendingRead(bytes, () -> here.execute(start)));
             counters.increment(Counter.WAITING_READS);
             startReads();
         });
     }
 
     /** Call after dispatching the messages that were read, so that their holds are counted first. */
-    public void onReadCompleted(long bytes) {
+    public void onReadCompleted(Holder queue, long bytes) {
         home.execute(() -> {
             sizeClass(bytes).usedBytes -= bytes;
+            sizeClass(bytes).addUses(queue, -1);
             startReads();
         });
     }
@@ -175,14 +190,32 @@ public final class UnsentMessageBudget {
     }
 
     private void startReads(SizeClass size) {
-        while (!size.waiting.isEmpty()
-                && (size.usedBytes == 0 || size.usedBytes + size.waiting.peek().bytes <= size.maxBytes)) {
-            PendingRead next = size.waiting.poll();
+        while (nextReader(size) instanceof Holder application) {
+            ArrayDeque<PendingRead> reads = requireNonNull(size.waiting.remove(application));
+            PendingRead next = reads.remove();
+            if (!reads.isEmpty()) {
+                size.waiting.put(application, reads);
+            }
+            size.addUses(application, 1);
             counters.decrement(Counter.WAITING_READS);
             size.checksWithoutRead = 0;
             size.usedBytes += next.bytes;
             next.start.run();
         }
+    }
+
+    private @Nullable Holder nextReader(SizeClass size) {
+        boolean first = true;
+        for (Map.Entry<Holder, ArrayDeque<PendingRead>> each : size.waiting.entrySet()) {
+            long excess = size.usedBytes + each.getValue().element().bytes - size.maxBytes;
+            if (first && (size.usedBytes == 0 || excess <= 0)) {
+                return each.getKey();
+            } else if (!size.uses.containsKey(each.getKey())) {
+                return size == moderate && excess <= size.maxBytes / 4 ? each.getKey() : null;
+            }
+            first = false;
+        }
+        return null;
     }
 
     private boolean isContended(SizeClass size) {

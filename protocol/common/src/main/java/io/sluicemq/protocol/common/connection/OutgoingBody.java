@@ -77,7 +77,7 @@ public final class OutgoingBody {
 
     /** Returns the next 1 to {@code maxBytes} bytes, which the caller must write at once, or null if they are being read. */
     public @Nullable ByteBuffer next(int maxBytes) {
-        ByteBuffer part = read(maxBytes);
+        ByteBuffer part = read(Math.min(maxBytes, connection.transport().outputWindowBytes()));
         connection.onBodyBytesSent(Objects.requireNonNullElse(part, EMPTY).remaining());
         return part;
     }

@@ -496,6 +496,11 @@ public abstract class ProtocolConnection implements ProtocolEngine, SessionListe
     }
 
     @Override
+    public boolean isOutputAdvancing() {
+        return transport().isOutputAdvancing();
+    }
+
+    @Override
     public void onOutputStalled(String reason) {
         abort(); // a close frame would wait behind the unsent body
     }
