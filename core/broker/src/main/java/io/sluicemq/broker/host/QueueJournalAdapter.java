@@ -244,6 +244,11 @@ final class QueueJournalAdapter implements QueueJournal {
     }
 
     @Override
+    public void includeInDiskSample() {
+        storage.disk().track(queue);
+    }
+
+    @Override
     public void onStored(boolean persistent, long sizeBytes, long portionBytes) {
         if (queue.disk().onStored(persistent, sizeBytes, portionBytes)) {
             storage.disk().track(queue);

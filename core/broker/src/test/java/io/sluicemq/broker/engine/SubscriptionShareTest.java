@@ -166,6 +166,37 @@ class SubscriptionShareTest {
         assertThat(confirm.done || exists()).isTrue();
     }
 
+    @ParameterizedTest
+    @ValueSource(booleans = {true, false})
+    void shouldEndOnlyAReaderWithABacklogWhileOtherQueuesOfItsApplicationFillTheDisk(boolean keepsUp) {
+        start(AddressSettings.NONE);
+        TestClient filler = broker.connect(1, writing);
+        for (int i = 0; i < MESSAGES_PER_DISK; i++) {
+            String name = "backlog" + i % 40;
+            writer.declaresDurable(name, Map.of());
+            if (!broker.queue(name).disk().isLimited()) {
+                filler.publishes(JournaledTestBroker.persistent(name, BODY));
+            }
+            broker.advanceMillis(50);
+        }
+        writer.<QueueStatus>asks(reply -> writer.client.topology()
+                .declareQueue(new QueueSpec("own", true, false, true, Map.of()), reply)).result();
+        assertThat(broker.queue("own").disk().isLimited()).isTrue();
+        writer.<Void>asks(reply -> writer.client.topology()
+                .bind(new BindingSpec("amq.topic", "own", false, "news", Map.of()), reply)).result();
+        TestConsumer consumer = broker.connect(0, writing).consumes("own", 1);
+
+        for (int i = 0; i < 20; i++) {
+            assertThat(publish(1, "x".repeat(1000))).isEqualTo(1);
+            broker.advanceMillis(1000);
+            if (keepsUp) {
+                consumer.settles(i, Outcome.ACCEPTED);
+            }
+        }
+
+        assertThat(exists()).isEqualTo(keepsUp);
+    }
+
     private void fillMemoryWhileTheDiskIsSlow() {
         broker.pauseDisk();
         while (!broker.queue("own").alarm().blocksProducers()) {

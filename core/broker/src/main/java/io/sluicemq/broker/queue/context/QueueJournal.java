@@ -117,6 +117,9 @@ public interface QueueJournal {
      */
     void onStored(boolean persistent, long sizeBytes, long portionBytes);
 
+    /** Makes the next sample of the disk decide anew whether the queue is limited, even if it is empty. */
+    void includeInDiskSample();
+
     void requestDiskSample();
 
     /** Runs {@code task} when everything recorded so far is durable. */

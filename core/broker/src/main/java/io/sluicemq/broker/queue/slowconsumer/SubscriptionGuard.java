@@ -67,6 +67,10 @@ public final class SubscriptionGuard {
         if (next.ignoresOwnLimit() && !terms.ignoresOwnLimit()) {
             reporter.onLimitIgnored(container.holder());
         }
+        if (next.endsAtShare() != terms.endsAtShare()) {
+            container.disk().endsAtShare(next.endsAtShare());
+            queue.journal().includeInDiskSample();
+        }
         terms = next;
         limits.imposed(next.imposedLimits());
         if (next.endsAtShare()) {
@@ -102,8 +106,7 @@ public final class SubscriptionGuard {
             return;
         }
         sampleRemovals();
-        // An empty queue can be limited too, if the other queues of its application have taken everything.
-        boolean disk = container.disk().blocks(container.disk().storesPersistent());
+        boolean disk = container.disk().holdsBacklog() && container.disk().blocks(container.disk().storesPersistent());
         if (container.isFrozen() || !(disk || isAtMemoryShare())) {
             score = Math.max(0, score - STEP);
         } else {
@@ -207,6 +210,11 @@ public final class SubscriptionGuard {
             reporter.onNearShare(container.holder(), memory > disk ? Resource.MESSAGE_MEMORY : Resource.DISK,
                     queue.account().usedMessages());
         }
+    }
+
+    /** Returns whether the queue has used half of the share at which it will block its producers. */
+    public boolean isNearShare() {
+        return warned;
     }
 
     public void clearWarning() {

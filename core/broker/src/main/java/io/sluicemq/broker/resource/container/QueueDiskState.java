@@ -15,6 +15,34 @@ public final class QueueDiskState {
     private long recentBytes;
     private long recentPortionBytes;
 
+    private boolean endsAtShare;
+    private boolean wasTemporary;
+    private boolean holdsBacklog;
+
+    /** States whether the queue is a temporary subscription, which is deleted at its share. Call on its loop. */
+    public void endsAtShare(boolean ends) {
+        endsAtShare = ends;
+        wasTemporary |= ends;
+    }
+
+    public boolean endsAtShare() {
+        return endsAtShare;
+    }
+
+    /** Stays true after the queue is unbound, so that a client cannot keep its working set and get another. */
+    public boolean wasTemporary() {
+        return wasTemporary;
+    }
+
+    public void holdsBacklog(boolean holds) {
+        holdsBacklog = holds;
+    }
+
+    /** Returns false if a temporary subscription is limited only because of other queues. Call on its loop. */
+    public boolean holdsBacklog() {
+        return holdsBacklog;
+    }
+
     private boolean has(int flag) {
         return (flags.get() & flag) != 0;
     }

@@ -26,6 +26,9 @@ final class DiskShares {
 
     /** A record can exceed the size of its message by its names and dead-letter events, and a segment has unreclaimable gaps. */
     private static final double MAX_OVERHEAD_FACTOR = 4;
+    /** The part of the free space that a user's temporary subscriptions may hold, whatever its other queues hold. */
+    private static final int WORKING_SET_DIVISOR = 16;
+
     private static final int RECLAIM_DIVISOR = 8;
     private static final int RESUME_DIVISOR = 16;
     private static final long MAX_RESUME_BYTES = 64L << 20;
@@ -35,8 +38,16 @@ final class DiskShares {
 
         private final Map<Holder, Range> users = new HashMap<>();
         private final Map<Holder, Range> applications = new HashMap<>();
+        private final Map<Holder, Range> temporary = new HashMap<>();
+        private final Map<Holder, Integer> temporaryCounts = new HashMap<>();
         private long connectionBytes;
         private int connections;
+
+        /** Call in addition to {@link #add}. */
+        void addTemporary(Holder queue, long bytes, long shareBytes) {
+            temporary.merge(queue.enclosing(Holder.Kind.USER), new Range(bytes, shareBytes, bytes), Range::plus);
+            temporaryCounts.merge(queue.enclosing(Holder.Kind.USER), 1, Integer::sum);
+        }
 
         void add(Holder holder, long bytes, long shareBytes) {
             if (bytes > 0) {
@@ -78,6 +89,9 @@ final class DiskShares {
     /** The charges of applications, users and virtual hosts. */
     private final Map<Holder, Long> charges = new HashMap<>();
 
+    /** The users whose temporary subscriptions exceed their working set, and the equal part of each subscription. */
+    private final Map<Holder, Long> exceededWorkingSets = new HashMap<>();
+
     DiskShares(long capacityBytes, long writableBytes, JournalSpace.Usage measured, Sample sample) {
         long min = sample.users.values().stream().mapToLong(Range::min).sum();
         long max = sample.users.values().stream().mapToLong(Range::sum).sum();
@@ -94,6 +108,12 @@ final class DiskShares {
             charges.merge(requireNonNull(user.parent()), bytes, (one, other) -> Math.min(usedBytes, one + other));
         });
         sample.applications.forEach((application, range) -> charges.put(application, charge(range.at(unshared))));
+        long workingSetBytes = freeBytes() / WORKING_SET_DIVISOR;
+        sample.temporary.forEach((user, range) -> {
+            if (charge(range.at(unshared)) > workingSetBytes) {
+                exceededWorkingSets.put(user, workingSetBytes / sample.temporaryCounts.getOrDefault(user, 1));
+            }
+        });
         // Only a full journal stops a user that holds nothing.
         this.limitedParents = Stream.concat(sample.users.keySet().stream(), sample.applications.keySet().stream())
                 .filter(parent -> isContended() && headroom(parent.address(""), 0) <= 0).collect(Collectors.toSet());
@@ -109,6 +129,17 @@ final class DiskShares {
 
     Set<Holder> limitedParents() {
         return limitedParents;
+    }
+
+    /** Returns the users whose temporary subscriptions are limited like their other queues. */
+    Set<Holder> usersBeyondWorkingSet() {
+        return exceededWorkingSets.keySet();
+    }
+
+    /** Returns whether a temporary subscription is among those that take its user beyond the working set. */
+    boolean isBacklog(Holder queue, long messageBytes) {
+        return exceededWorkingSets.get(queue.enclosing(Holder.Kind.USER)) instanceof Long partBytes
+                && charge(messageBytes) > partBytes;
     }
 
     long charge(long messageBytes) {

@@ -192,7 +192,11 @@ public final class LoopDiskTracker {
                 publisherBytes(queue, charges).forEach((holder, bytes) -> sample.add(holder, bytes, 0));
             } else {
                 long bytes = storedBytes(queue);
-                sample.add(queue.holder(), bytes, queue.disk().samplePortionBytes(bytes));
+                long portionBytes = queue.disk().samplePortionBytes(bytes);
+                sample.add(queue.holder(), bytes, portionBytes);
+                if (bytes > 0 && queue.disk().wasTemporary()) {
+                    sample.addTemporary(queue.holder(), bytes, portionBytes);
+                }
             }
         }
         connectionsUseSpace = false;
@@ -210,7 +214,8 @@ public final class LoopDiskTracker {
     /** Updates the marks, and returns whether any has changed. */
     boolean apply(DiskShares next, Report report) {
         Collection<? extends MessageContainer> affected =
-                next.limitedParents().equals(shares.limitedParents()) ? tracked : queues;
+                next.limitedParents().equals(shares.limitedParents())
+                        && next.usersBeyondWorkingSet().equals(shares.usersBeyondWorkingSet()) ? tracked : queues;
         boolean changed = marksChanged || hasReserve(next) != hasReserve(shares)
                 || next.awaitsReclaim() != shares.awaitsReclaim();
         shares = next;
@@ -238,6 +243,10 @@ public final class LoopDiskTracker {
         }
         boolean wasLimited = queue.disk().isLimited();
         boolean limited = shares.limits(queue.holder(), bytes, wasLimited);
+        if (limited && queue.disk().endsAtShare()) {
+            limited = shares.usersBeyondWorkingSet().contains(queue.holder().enclosing(Holder.Kind.USER));
+            queue.disk().holdsBacklog(shares.isBacklog(queue.holder(), bytes));
+        }
         if (wasLimited && !limited) {
             queue.requestPageOut();
         }
