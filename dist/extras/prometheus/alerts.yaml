@@ -53,7 +53,7 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "{{ $value }} subscriptions have used half of the share at which they block their producers"
+          summary: "{{ $value }} subscriptions have used half of the share at which they block their producers and sibling queues. sluicemq why names them; consume or unbind them, or set a slow-consumer policy"
           runbook: docs/guides/runbook.md#sluicemqsubscriptionnearshare
       - alert: SluiceMQConsumersDisconnected
         expr: sum by (job, instance) (increase(sluicemq_consumers_disconnected_total[15m])) > 3

@@ -7,6 +7,8 @@ public enum IncidentCause {
     RETENTION("long retention"),
     /** A stream's reader hangs or is too slow. */
     LAGGING_READER("lagging reader"),
+    /** Workers wait for a cycle of full queues that only their own acknowledgements could drain. */
+    DEADLOCK("deadlock"),
     /** Dead letters or delayed messages have no route. */
     MISSING_TARGET("missing dead-letter target"),
     /** Dead letters wait for a full dead-letter queue. */

@@ -10,7 +10,7 @@ package io.sluicemq.api.diagnosis;
  */
 public record Remedy(Action action, String target, String detail, long amount, String text) {
 
-    /** No action removes a message or a resource. */
+    /** No action but {@link #PROTECT_SIBLINGS} removes a message or a resource. */
     public enum Action {
         START_CONSUMER,
         /**
@@ -52,6 +52,11 @@ public record Remedy(Action action, String target, String detail, long amount, S
          * left first, and is empty if there are several.
          */
         MOVE,
+        /**
+         * An alternative to the other steps, only for a queue that may miss messages: unbind it, or give it a slow-consumer
+         * policy, so that it cannot stop the queues that receive the same publishes.
+         */
+        PROTECT_SIBLINGS,
         REPAIR_LINK,
         REPAIR_JOURNAL,
         ADD_DISK_SPACE

@@ -20,6 +20,7 @@ import io.sluicemq.broker.queue.entry.ConsumerTrend;
 import io.sluicemq.broker.queue.entry.QueueConsumer;
 import io.sluicemq.broker.queue.entry.QueueEntry;
 import io.sluicemq.broker.queue.slowconsumer.OldestMessageAge;
+import io.sluicemq.broker.queue.slowconsumer.SubscriptionGuard;
 import io.sluicemq.broker.resource.capacity.CapacityAccount;
 import io.sluicemq.broker.settings.AddressFullPolicy;
 import io.sluicemq.broker.settings.AddressLimits;
@@ -112,6 +113,8 @@ final class FlowProbe {
         addIf(states, State.BACKING_OFF, !paused && queue.isPaused());
         addIf(states, State.UNREADABLE_INDEX, queue.journal().hasUnreadableIndex());
         addIf(states, State.AT_DISK_SHARE, queue.facade().disk().isLimited());
+        addIf(states, State.NEAR_SHARE,
+                queue.slowConsumers().guard() instanceof SubscriptionGuard guard && guard.isNearShare());
         addIf(states, State.SLOW_CONSUMER,
                 queue.slowConsumers().settings() != null
                         && (queue.slowConsumers().isOfflineAndSlow() || queue.facade().gauges().slowConsumers() > 0));

@@ -39,6 +39,8 @@ public record QueueFlow(
         BACKING_OFF,
         UNREADABLE_INDEX,
         AT_DISK_SHARE,
+        /** It is bound to an exchange, and has used half of the share at which it blocks publishes. */
+        NEAR_SHARE,
         /** A consumer or the offline subscription exceeds the configured slow-consumer thresholds. */
         SLOW_CONSUMER,
         /** Every consumer has skipped the oldest message. */

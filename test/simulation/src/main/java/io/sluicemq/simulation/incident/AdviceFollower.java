@@ -167,6 +167,7 @@ final class AdviceFollower {
             case RETRY, MOVE -> retry(remedy);
             case REPAIR_LINK -> scenario.links.values().stream().filter(each -> each.queue.equals(target))
                     .forEach(ScenarioConsumer::restart);
+            case PROTECT_SIBLINGS -> {} // its condition never holds, because every queue of a scenario needs all its messages
             case REPAIR_JOURNAL, ADD_DISK_SPACE -> throw new AssertionError("no scenario has a disk fault: " + remedy);
         }
         scenario.consumers.forEach(ScenarioConsumer::tick);

@@ -130,6 +130,13 @@ final class ConsumerRules {
                         Symptom.ACCUMULATING);
     }
 
+    /** Returns whether a consumer has paused for longer than its usual task takes. */
+    static boolean hasStopped(QueueFlow queue, Reader consumer) {
+        return hasStalledFor(consumer, INTERVAL_MILLIS)
+                || (queue.processedRate() == 0 && queue.recent().retried() == 0
+                        && consumer.longestPauseMillis() <= INTERVAL_MILLIS);
+    }
+
     /** A consumer whose tasks have always been long gets more time. */
     private static boolean hasStalledFor(Reader consumer, long millis) {
         return consumer.stalledMillis() >= Math.clamp(PAUSE_FACTOR * consumer.longestPauseMillis(), millis,

@@ -44,6 +44,11 @@ final class DiagnosisBuilder {
         return shows(found);
     }
 
+    /** Adds a consequence that does not make it an incident. */
+    void addEffect(String effect) {
+        effects.add(effect);
+    }
+
     DiagnosisBuilder showsIf(boolean applies, Symptom found) {
         return applies ? shows(found) : this;
     }

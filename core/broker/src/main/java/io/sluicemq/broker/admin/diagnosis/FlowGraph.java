@@ -243,6 +243,31 @@ final class FlowGraph {
         return alternateKeys.getOrDefault(queue.name(), List.of());
     }
 
+    /** Returns the queue's first few bindings. */
+    List<Binding> bindingsOf(QueueFlow queue) {
+        return host.table().bindingsToQueue(queue.name()).stream().filter(each -> !each.source().isEmpty())
+                .limit(MAX_REACHED).toList();
+    }
+
+    /** Returns some of the other queues that receive the same publishes, and therefore stop when this one is full. */
+    List<String> siblingsOf(QueueFlow queue) {
+        Stream<Route> taken = queue.backlog().head() instanceof Head head
+                ? Stream.of(new Route(head.exchange(), head.key()))
+                : Stream.empty();
+        return Stream.concat(taken, bindingsOf(queue).stream().map(each -> new Route(each.source(), each.routingKey())))
+                .map(this::reachedBy).filter(names -> names.contains(queue.name())).flatMap(List::stream)
+                .filter(name -> !name.equals(queue.name())).distinct().limit(MAX_REACHED).sorted().toList();
+    }
+
+    private List<String> reachedBy(Route route) {
+        List<String> names = new ArrayList<>();
+        if (route.key instanceof String key && host.table().exchange(route.exchange) != null) {
+            MessageRouter.trace(host.table(), host.rules(), RouteProbe.of(route.exchange, key), true)
+                    .forEach(step -> step.queues().forEach(each -> names.add(each.queue().name())));
+        }
+        return names;
+    }
+
     /** Returns the divert that sends messages to the queue, or null. */
     @Nullable
     String divertTo(QueueFlow queue) {
@@ -294,11 +319,7 @@ final class FlowGraph {
         } else if (routingWork > MAX_ROUTING_WORK || (route.key == null && exchange.isDefault())) {
             return Optional.empty();
         }
-        List<String> names = new ArrayList<>();
-        if (route.key instanceof String key) {
-            MessageRouter.trace(host.table(), host.rules(), RouteProbe.of(route.exchange, key), true)
-                    .forEach(step -> step.queues().forEach(each -> names.add(each.queue().name())));
-        }
+        List<String> names = reachedBy(route);
         // The probe has no headers, and a message's own key is unknown.
         boolean anyBinding = route.key == null || (names.isEmpty() && exchange.type() == ExchangeType.HEADERS);
         if (anyBinding) {

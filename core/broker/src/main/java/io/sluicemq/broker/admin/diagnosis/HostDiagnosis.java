@@ -19,6 +19,7 @@ import io.sluicemq.broker.queue.QueueFlow.Head;
 import io.sluicemq.broker.queue.QueueFlow.Reader;
 import io.sluicemq.broker.queue.QueueFlow.State;
 import io.sluicemq.broker.resource.capacity.CapacityAccount;
+import io.sluicemq.broker.settings.options.QueueOptions;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.Comparator;
@@ -58,6 +59,9 @@ final class HostDiagnosis {
     private final Set<String> linkedQueues = new HashSet<>();
     /** The queues that only wait for a full queue, by the name of that queue. */
     private final Map<String, List<QueueFlow>> dependents = new HashMap<>();
+    /** The cycles of workers, by the name of their first queue. */
+    private final Map<String, List<QueueFlow>> deadlocks = new HashMap<>();
+    private final WorkerCycles cycles;
     private final List<RankedIncident> incidents = new ArrayList<>();
     private final Map<String, List<Incident>> byQueue = new HashMap<>();
     /** The queues that grow because an exchange has no binding for a key, by the name of that exchange. */
@@ -68,7 +72,9 @@ final class HostDiagnosis {
     HostDiagnosis(FlowGraph graph, List<LinkStatus> links) {
         this.graph = graph;
         links.forEach(this::addLink);
-        Set<String> explained = findDependents();
+        this.cycles = WorkerCycles.byConnection(graph);
+        Set<String> explained = findDeadlocks();
+        explained.addAll(findDependents());
         // The incident of a source covers the dead-letter and delay queues behind it, so the sources come first.
         for (boolean work : List.of(true, false)) {
             for (QueueFlow queue : graph.queues()) {
@@ -165,17 +171,74 @@ final class HostDiagnosis {
 
     QueueDiagnosis explain(Incident incident) {
         QueueFlow queue = Objects.requireNonNull(graph.queue(incident.name()));
-        return diagnoses(queue).stream().filter(each -> each.cause() == incident.cause()).findFirst().orElseThrow()
-                .build(queue);
+        return build(queue,
+                diagnoses(queue).stream().filter(each -> each.cause() == incident.cause()).findFirst().orElseThrow());
     }
 
     Optional<QueueDiagnosis> explain(String name) {
         return Optional.ofNullable(graph.queue(name)).filter(queue -> queue.depth() > 0)
-                .map(queue -> diagnoses(queue).stream().findFirst().map(each -> each.build(queue))
+                .map(queue -> diagnoses(queue).stream().findFirst().map(each -> build(queue, each))
                         .orElseGet(() -> DiagnosisBuilder.diagnosis(queue, null, null, List.of(), List.of())));
     }
 
+    /** Adds what changes no incident, and is too costly to find for every queue. */
+    private QueueDiagnosis build(QueueFlow queue, DiagnosisBuilder found) {
+        if (found.cause() == IncidentCause.STALLED_CONSUMER && hasWaiters(queue)) {
+            List<QueueFlow> cycle = WorkerCycles.byApplication(graph).through(queue);
+            if (!cycle.isEmpty()) {
+                found.addEffect(
+                        "if the consumer waits for a blocked publish on another connection of its application, this is a"
+                                + " deadlock, which only a higher limit ends: " + cycles.describe(cycle));
+                found.advise(Remedies.raiseLimit(queue, graph.blockOf(queue)));
+            }
+        }
+        boolean stops = graph.blockOf(queue) != null || queue.is(State.AT_DISK_SHARE);
+        List<String> siblings = stops || queue.is(State.NEAR_SHARE) || ConsumerRules.isGrowing(queue)
+                ? graph.siblingsOf(queue)
+                : List.of();
+        if (!siblings.isEmpty() && (stops || queue.is(State.NEAR_SHARE) || growsToItsShare(queue))) {
+            found.addEffect((stops ? "the blocked publishes do" : "once it is full, its publishes will")
+                    + " not reach " + siblings.stream().limit(MAX_NAMED).collect(Collectors.joining(", "))
+                    + (siblings.size() > MAX_NAMED ? " and others" : "") + " either");
+            found.advise(Remedies.protectSiblings(queue, graph.bindingsOf(queue)));
+        }
+        return found.build(queue);
+    }
+
+    private static boolean growsToItsShare(QueueFlow queue) {
+        return queue.spec().durable() && !queue.spec().exclusive() && !queue.spec().autoDelete()
+                && queue.recent().removed() == 0 && !queue.limits().hasLimit()
+                && queue.options().maxMessages() == QueueOptions.NONE
+                && queue.options().maxBodyBytes() == QueueOptions.NONE;
+    }
+
     // ---- chains
+
+    /** Returns the names of the queues that the deadlock of another queue covers. */
+    private Set<String> findDeadlocks() {
+        Set<String> covered = new HashSet<>();
+        graph.queues().stream().filter(this::hasWaiters).sorted(Comparator.comparing(QueueFlow::name))
+                .forEach(queue -> {
+                    List<QueueFlow> cycle = covered.contains(queue.name()) ? List.of() : cycles.through(queue);
+                    if (!cycle.isEmpty()) {
+                        deadlocks.put(queue.name(), cycle);
+                        cycle.forEach(each -> covered.add(each.name()));
+                    }
+                });
+        covered.removeAll(deadlocks.keySet());
+        return covered;
+    }
+
+    private DiagnosisBuilder deadlock(List<QueueFlow> cycle) {
+        QueueFlow queue = cycle.getFirst();
+        List<Reader> workers = cycle.stream().flatMap(each -> WorkerCycles.workersOf(each).stream()).toList();
+        DiagnosisBuilder found = new DiagnosisBuilder(IncidentCause.DEADLOCK,
+                "the limits form a deadlock, " + cycles.describe(cycle) + ": " + workers.getFirst().label()
+                        + " has stopped acknowledging while a publish of its connection waits in this cycle",
+                workers, Remedies.raiseLimit(queue, graph.blockOf(queue)));
+        cycle.stream().skip(1).forEach(each -> found.affects(each.name()));
+        return withBlocks(queue, found);
+    }
 
     /** Returns the names of the queues whose dead letters or consumers wait for another queue. */
     private Set<String> findDependents() {
@@ -206,7 +269,9 @@ final class HostDiagnosis {
     }
 
     private @Nullable QueueFlow awaited(QueueFlow queue, Map<String, QueueFlow> blockedConnections) {
-        if (FailureRules.fullTarget(graph, queue) instanceof QueueFlow target
+        if (deadlocks.containsKey(queue.name())) {
+            return null;
+        } else if (FailureRules.fullTarget(graph, queue) instanceof QueueFlow target
                 && graph.purposeOf(target) != Purpose.DEAD_LETTERS) {
             return target;
         }
@@ -241,6 +306,8 @@ final class HostDiagnosis {
             return List.of(new DiagnosisBuilder(IncidentCause.UNREADABLE_INDEX,
                     "the queue waits at a block of its index that cannot be read", List.of(),
                     Remedies.repairJournal(queue)).shows(Symptom.ACCUMULATING));
+        } else if (deadlocks.get(queue.name()) instanceof List<QueueFlow> cycle) {
+            return List.of(deadlock(cycle));
         } else if (queue.depth() == 0 && queue.failures().isEmpty() && !queue.deadLetters().blocked()
                 && queue.block() == null && !blockedLinks.containsKey(queue.name())
                 && !dependents.containsKey(queue.name())) {
@@ -297,6 +364,8 @@ final class HostDiagnosis {
         } else if (queue.is(State.AT_DISK_SHARE)) {
             found.shows(Symptom.BLOCKED,
                     "publishes wait, because the queue or its user has reached its share of the disk");
+        } else if (queue.is(State.NEAR_SHARE)) {
+            found.addEffect("half of the share at which the queue blocks its publishes is in use");
         }
         if (queue.failures().refused() > 0) {
             found.shows(Symptom.BLOCKED,
@@ -320,6 +389,8 @@ final class HostDiagnosis {
         Purpose purpose = graph.purposeOf(queue);
         if (purpose != Purpose.WORK) {
             return false;
+        } else if (queue.is(State.NEAR_SHARE)) {
+            return true;
         } else if (cause == IncidentCause.NO_CONSUMER && queue.spec().isSubscription()
                 && queue.depth() < MAX_OFFLINE_MESSAGES) {
             return waited >= MAX_OFFLINE_MILLIS;

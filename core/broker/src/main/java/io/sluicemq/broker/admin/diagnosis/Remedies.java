@@ -19,6 +19,7 @@ import io.sluicemq.broker.queue.QueueFlow.Head;
 import io.sluicemq.broker.queue.QueueFlow.Reader;
 import io.sluicemq.broker.queue.QueueFlow.State;
 import io.sluicemq.broker.resource.capacity.CapacityAccount;
+import io.sluicemq.broker.routing.Binding;
 import io.sluicemq.broker.routing.Exchange;
 import io.sluicemq.broker.settings.AddressFullPolicy;
 import io.sluicemq.broker.settings.AddressLimits;
@@ -150,6 +151,21 @@ final class Remedies {
     static Remedy splitGroup(QueueFlow queue, Group group) {
         return step(Action.SPLIT_GROUP, queue, group.name(), 0,
                 "Divide that group into smaller ones. More consumers do not help, because a group goes to one of them.");
+    }
+
+    static Remedy protectSiblings(QueueFlow queue, List<Binding> bindings) {
+        String unbinding = "";
+        if (!bindings.isEmpty() && queue.consumers().count() == 0) {
+            Binding first = bindings.getFirst();
+            ShellCommand command = ShellCommand.of("delete binding", first.source(), queue.name());
+            unbinding = "If no application needs " + queue.name() + " any more, unbind it with `"
+                    + (first.routingKey().isEmpty() ? command : command.with("--key", first.routingKey()))
+                            .inVirtualHost(queue.virtualHost())
+                    + "`" + (bindings.size() > 1 ? ", and likewise its other bindings" : "")
+                    + "; it keeps its messages. ";
+        }
+        return step(Action.PROTECT_SIBLINGS, queue, "", 0, unbinding + "If " + queue.name()
+                + " may lose messages, a slow-consumer policy such as `cycle` keeps it from stopping the other queues.");
     }
 
     static Remedy resume(QueueFlow queue) {

@@ -1,0 +1,74 @@
+package io.sluicemq.simulation.incident;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.sluicemq.api.diagnosis.IncidentCause;
+import io.sluicemq.broker.settings.AddressFullPolicy;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
+
+/** The waits that the broker cannot end by itself: a cycle of explicit limits, and the siblings of a full queue. */
+class FullQueueIncidentsTest {
+
+    private final Scenario s = new Scenario();
+
+    private void fill(String queue) {
+        s.queue(queue);
+        s.limit(queue, 20, AddressFullPolicy.BLOCK);
+        ScenarioProducer producer = s.producer("shop-" + queue, "", queue);
+        s.run(3);
+        producer.rate(0);
+    }
+
+    @ParameterizedTest
+    @ValueSource(ints = {1, 2, 3})
+    void shouldShowADeadlockAndTheLimitThatEndsIt(int length) {
+        StringBuilder cycle = new StringBuilder();
+        for (int i = 0; i < length; i++) {
+            fill("q" + i);
+            cycle.append("q").append(i).append(" (max-size-messages 20) -> ");
+        }
+        for (int i = 0; i < length; i++) {
+            s.consumer("worker" + i, "q" + i).rate(20).forwardsTo("", "q" + (i + 1) % length);
+        }
+        s.run(20);
+
+        s.expect("q0", IncidentCause.DEADLOCK).omits("Restart")
+                .mentions("deadlock", cycle + "q0", "sluicemq limit q0 max-size-messages=40");
+        assertThat(s.verdict().incidents()).hasSize(1);
+        s.limit("q0", 200, AddressFullPolicy.BLOCK);
+        s.run(20);
+        assertThat(s.why()).doesNotContain("deadlock");
+        assertThat(s.consumed).hasSizeGreaterThan(100);
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {"shop-q1", "another"})
+    void shouldStateAPossibleDeadlockOnlyIfTheApplicationOfAStalledConsumerIsBlocked(String consumer) {
+        fill("q0");
+        s.consumer(consumer, "q0").hang();
+        s.run(20);
+
+        s.expect("q0", IncidentCause.STALLED_CONSUMER);
+        assertThat(s.why().contains("q0 (max-size-messages 20) -> q0")).isEqualTo(consumer.startsWith("shop"));
+    }
+
+    @Test
+    void shouldNameTheSiblingsOfAForgottenQueueBeforeAndWhileItBlocks() {
+        s.exchange("events", "topic");
+        for (String queue : new String[] {"live", "forgotten", "unrelated"}) {
+            s.queue(queue);
+            s.bind("events", queue, queue.equals("unrelated") ? "other" : "order.#");
+        }
+        s.producer("shop", "events", "order.paid");
+        s.consumer("packer", "live");
+        s.run(60);
+
+        s.expect("forgotten").omits("unrelated").mentions("will not reach live either",
+                "sluicemq delete binding events forgotten --key 'order.#'", "slow-consumer policy");
+        s.limit("forgotten", 20, AddressFullPolicy.BLOCK);
+        s.run(1);
+        s.expect("forgotten").mentions("do not reach live either");
+    }
+}
