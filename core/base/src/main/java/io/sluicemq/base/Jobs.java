@@ -64,6 +64,22 @@ public final class Jobs {
         return scheduler.hasTime();
     }
 
+    /**
+    * Like {@link #hasTime}, for steps that are too cheap to read the clock for each, such as removing a message. A turn allows
+    * at least {@value LoopTimeScheduler#UNMEASURED_ENTRIES} entries. Outside jobs, all callers share
+    * {@value LoopTimeScheduler#DIRECT_ENTRIES} entries per iteration, so a pause of the process does not defer a small request.
+    */
+    public boolean hasTimeFor(int entries) {
+        return scheduler.hasTimeFor(entries);
+    }
+
+    /** Like {@link #hasTime}, for a step that examines so many bytes. Only a simulated clock needs their number. */
+    public boolean hasTimeToExamine(long bytes) {
+        boolean allowed = hasTime();
+        TouchedEntries.addBytes(allowed ? bytes : 0);
+        return allowed;
+    }
+
     /** Submits a job of one step after {@code delayNanos}. The timer can be cancelled until the step runs. */
     public Loop.Timer schedule(long delayNanos, Runnable step) {
         DelayedStep delayed = new DelayedStep(step);

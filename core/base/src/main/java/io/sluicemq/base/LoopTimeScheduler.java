@@ -35,6 +35,12 @@ public final class LoopTimeScheduler {
     /** The length of a round of jobs on a loop whose connections are not busy. */
     public static final long JOB_QUANTUM_NANOS = TimeUnit.MILLISECONDS.toNanos(2);
 
+    /** The entries that all work outside jobs may process in one iteration, before it must continue in jobs. */
+    public static final int DIRECT_ENTRIES = 2048;
+
+    /** The entries that a job processes between two readings of the clock. */
+    public static final int UNMEASURED_ENTRIES = 64;
+
     /** A shorter turn would lose the benefit of batches. */
     private static final long MIN_JOB_TURN_NANOS = JOB_QUANTUM_NANOS / 8;
 
@@ -64,6 +70,7 @@ public final class LoopTimeScheduler {
     private final RunnableJobs jobs = new RunnableJobs();
     private final Runnable round = this::runRound;
     private final Runnable endDirectWork = () -> this.directWorkBegun = false;
+    private final Runnable resetDirectEntries = () -> this.directEntries = 0;
     private boolean roundScheduled;
     /** The time of all connections since the current round was scheduled. */
     private long connectionNanos;
@@ -71,10 +78,12 @@ public final class LoopTimeScheduler {
     private @Nullable Holder runningJob;
     private long turnEndNanos;
     private boolean firstStep;
+    private long unmeasuredEntries;
 
     /** Whether work outside jobs has asked for time in this iteration. */
     private boolean directWorkBegun;
     private long directWorkEndNanos;
+    private long directEntries;
 
     public LoopTimeScheduler(Loop loop) {
         this.loop = loop;
@@ -144,6 +153,23 @@ public final class LoopTimeScheduler {
         return loop.workNanos() - directWorkEndNanos < 0;
     }
 
+    boolean hasTimeFor(int entries) {
+        if (runningJob == null) {
+            // A few entries may remain from earlier iterations, which saves those a hook.
+            if (directEntries < UNMEASURED_ENTRIES && directEntries + entries >= UNMEASURED_ENTRIES) {
+                loop.atIterationEnd(resetDirectEntries);
+            }
+            directEntries += entries;
+            return directEntries <= DIRECT_ENTRIES;
+        }
+        TouchedEntries.add(entries);
+        unmeasuredEntries += entries;
+        if (unmeasuredEntries > UNMEASURED_ENTRIES && loop.workNanos() - turnEndNanos < 0) {
+            unmeasuredEntries = 0;
+        }
+        return unmeasuredEntries <= UNMEASURED_ENTRIES;
+    }
+
     /** The round matches the time of the connections, so that jobs keep up with the work that those cause. */
     private void runRound() {
         long quantum = Math.clamp(connectionNanos, JOB_QUANTUM_NANOS, quantumNanos());
@@ -168,6 +194,7 @@ public final class LoopTimeScheduler {
         runningJob = next.holder;
         turnEndNanos = startNanos + maxNanos;
         firstStep = true;
+        unmeasuredEntries = 0;
         boolean more = false;
         try {
             more = runSteps(next.job);
@@ -441,7 +468,7 @@ public final class LoopTimeScheduler {
             account.scheduleRenewal();
         }
 
-        /** Records a wait, which may also be one for the {@link WorkScheduler}. */
+        /** Records a wait, which may also be one for a job. */
         public void countYield() {
             yields++;
             account.periodYields++;

@@ -9,6 +9,12 @@ import org.jspecify.annotations.Nullable;
  * tests a flag.
  */
 public final class TouchedEntries {
+    /** Examining or copying so many bytes takes about as long as touching an entry. */
+    public static final int BYTES_PER_ENTRY = 512;
+
+    /** An operation on a queue or connection as a whole, such as describing it, counts as so many entries. */
+    public static final int PER_OBJECT = 8;
+
     private static final ThreadLocal<@Nullable IntConsumer> OBSERVER = new ThreadLocal<>();
 
     /** Needs no synchronization, because it matters only to a thread that has set it itself. */
@@ -21,6 +27,11 @@ public final class TouchedEntries {
         if (observed && OBSERVER.get() instanceof IntConsumer observer) {
             observer.accept(count);
         }
+    }
+
+    /** Reports work whose duration depends on a number of bytes. */
+    public static void addBytes(long bytes) {
+        add((int) (bytes / BYTES_PER_ENTRY));
     }
 
     /** Sets or removes the observer of the calling thread, and returns the previous one. */

@@ -55,7 +55,7 @@ class HashCollisionRulesTest {
             Map.entry("HttpConnectionLimiter.entries", "identities"),
             Map.entry("JournalBackpressure.waitingFor", "identities"),
             Map.entry("JournalBackpressure.blocked", "identities"),
-            Map.entry("PeriodicTaskScheduler.tasks", "identities"),
+            Map.entry("PeriodicChecks.tasks", "identities"),
             Map.entry("SessionWaitCounts.bySession", "identities"),
             Map.entry("WeakArrayCache.metadata", "identities"),
             Map.entry("JournalReadScheduler.waiting", "identities"),

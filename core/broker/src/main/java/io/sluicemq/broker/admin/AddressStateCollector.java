@@ -9,8 +9,8 @@ import io.sluicemq.api.message.Message;
 import io.sluicemq.api.topology.QueueKind;
 import io.sluicemq.base.KeyOrder;
 import io.sluicemq.base.Loop;
-import io.sluicemq.broker.eventloop.BatchedLoopQuery;
 import io.sluicemq.broker.eventloop.LoopContext;
+import io.sluicemq.broker.eventloop.LoopQueries;
 import io.sluicemq.broker.eventloop.QueueProxy;
 import io.sluicemq.broker.flow.MulticastAccounts;
 import io.sluicemq.broker.host.VirtualHost;
@@ -83,15 +83,15 @@ public record AddressStateCollector(
         List<CompletableFuture<List<AccountSample>>> parts = new ArrayList<>();
         parts.add(name != null
                 ? named(name, filter)
-                : BatchedLoopQuery.concat(contexts, context -> BatchedLoopQuery.queryAll(
-                        context.loop(), () -> context.queues().all(), BatchedLoopQuery.QUEUES,
+                : LoopQueries.concat(contexts, context -> LoopQueries.queryAll(
+                        context.loop(), () -> context.queues().all(),
                         queue -> queue.kind().visibility() == QueueKind.Visibility.HIDDEN
                                 ? null
                                 : queueAccount(queue, filter))));
         for (VirtualHost host : hosts.values()) {
             parts.add(aggregateAccounts(host, filter));
         }
-        return BatchedLoopQuery.concat(parts).thenCompose(this::resample);
+        return LoopQueries.concat(parts).thenCompose(this::resample);
     }
 
     /**
@@ -116,7 +116,7 @@ public record AddressStateCollector(
     /** Takes the second sample after the interval, in batches to bound the work per loop iteration. */
     private CompletableFuture<List<AddressView>> resample(List<AccountSample> samples) {
         Loop loop = contexts[0].loop();
-        return BatchedLoopQuery
+        return LoopQueries
                 .<Void>start(loop, later -> loop.schedule(SAMPLE_INTERVAL_NANOS, () -> later.complete(null)))
                 .thenCompose(_ -> resampleFrom(samples, 0, new ArrayList<>(samples.size())));
     }
@@ -128,7 +128,7 @@ public record AddressStateCollector(
         }
         List<AccountSample> part = samples.subList(from, Math.min(samples.size(), from + BatchedQueueQuery.BATCH_SIZE));
         return compare(part)
-                .thenCompose(queues -> BatchedLoopQuery.concat(part.stream()
+                .thenCompose(queues -> LoopQueries.concat(part.stream()
                         .map(sample -> state(sample, queues).thenApply(List::of))
                         .toList()))
                 .thenCompose(states -> {
@@ -144,8 +144,8 @@ public record AddressStateCollector(
         List<CompletableFuture<List<PressureCandidates>>> parts = new ArrayList<>();
         for (LoopContext context : contexts) {
             Map<String, PressureCandidates> found = new HashMap<>();
-            parts.add(BatchedLoopQuery
-                    .queryAll(context.loop(), () -> context.queues().all(), BatchedLoopQuery.QUEUES, queue -> {
+            parts.add(LoopQueries
+                    .queryAll(context.loop(), () -> context.queues().all(), queue -> {
                         CapacityAccount account = queue.account();
                         if (!queue.isRemoved() && isUnderPressure(account)) {
                             found.computeIfAbsent(account.virtualHost(), name -> new PressureCandidates(name, max))
@@ -161,7 +161,7 @@ public record AddressStateCollector(
                 return List.of(found);
             }));
         }
-        return BatchedLoopQuery.concat(parts).thenCompose(all -> {
+        return LoopQueries.concat(parts).thenCompose(all -> {
             Map<String, PressureCandidates> byHost = new HashMap<>();
             all.forEach(each -> byHost.merge(each.host, each, PressureCandidates::plus));
             List<AccountSample> samples = new ArrayList<>();
@@ -234,7 +234,7 @@ public record AddressStateCollector(
 
     /** Samples the queue with this name in each virtual host. */
     private CompletableFuture<List<AccountSample>> named(String name, Predicate<CapacityAccount> filter) {
-        return BatchedLoopQuery.concat(List.copyOf(hosts.values()).stream()
+        return LoopQueries.concat(List.copyOf(hosts.values()).stream()
                 .map(host -> host.table().queue(name))
                 .filter(Objects::nonNull)
                 .map(proxy -> named(proxy, filter))
@@ -242,8 +242,8 @@ public record AddressStateCollector(
     }
 
     private static CompletableFuture<List<AccountSample>> named(QueueProxy proxy, Predicate<CapacityAccount> filter) {
-        return BatchedLoopQuery.query(
-                proxy.home().loop(), List.of(proxy.queue()), BatchedLoopQuery.QUEUES,
+        return LoopQueries.query(
+                proxy.home().loop(), List.of(proxy.queue()),
                 queue -> queueAccount(queue, filter));
     }
 
@@ -260,12 +260,12 @@ public record AddressStateCollector(
 
     private CompletableFuture<List<AccountSample>> aggregateAccounts(
             VirtualHost host, Supplier<List<CapacityAccount>> accounts) {
-        return BatchedLoopQuery.query(host.home().loop(), () -> accounts.get().stream().map(account -> {
+        return LoopQueries.query(host.home().loop(), () -> accounts.get().stream().map(account -> {
             List<CapacityRequest> tickets = account.gate().tickets();
             long now = host.home().loop().nanoTime();
             return largestQueues(host, account.kind().isMulticast() ? host.boundQueues(account) : null)
                     .thenApply(queues -> List.of(new AccountSample(account, tickets, queues, now)));
-        }).toList()).thenCompose(BatchedLoopQuery::concat);
+        }).toList()).thenCompose(LoopQueries::concat);
     }
 
     /** @param names null for all queues of the virtual host */
@@ -274,12 +274,12 @@ public record AddressStateCollector(
         Map<Loop, List<Queue>> bound = Objects.requireNonNullElse(names, Set.<String>of()).stream()
                 .map(host.table()::queue).filter(Objects::nonNull).map(QueueProxy::queue)
                 .collect(Collectors.groupingBy(Queue::loop));
-        return BatchedLoopQuery.concat(contexts, context -> {
+        return LoopQueries.concat(contexts, context -> {
             Collection<Queue> queues =
                     names == null ? context.queues().all() : bound.getOrDefault(context.loop(), List.of());
             PriorityQueue<Queue> largest =
                     new PriorityQueue<>(Comparator.comparingLong((Queue each) -> each.account().usedBytes()));
-            return BatchedLoopQuery.queryAll(context.loop(), () -> queues, BatchedLoopQuery.QUEUES, queue -> {
+            return LoopQueries.queryAll(context.loop(), () -> queues, queue -> {
                 if (!queue.isRemoved() && queue.account().virtualHost().equals(host.name())) {
                     largest.add(queue);
                     if (largest.size() > max) {
@@ -287,8 +287,8 @@ public record AddressStateCollector(
                     }
                 }
                 return null;
-            }).thenCompose(ignored -> BatchedLoopQuery.query(
-                    context.loop(), List.copyOf(largest), BatchedLoopQuery.QUEUES, QueueSample::of));
+            }).thenCompose(ignored -> LoopQueries.query(
+                    context.loop(), List.copyOf(largest), QueueSample::of));
         }).thenApply(all -> all.stream()
                 .sorted(Comparator.comparingLong(each -> -each.queue().account().usedBytes()))
                 .limit(max)
@@ -299,10 +299,10 @@ public record AddressStateCollector(
         Map<Loop, List<QueueSample>> byLoop = samples.stream().flatMap(sample -> sample.queues().stream())
                 .collect(Collectors.groupingBy(each -> each.queue().loop()));
         List<CompletableFuture<List<Map.Entry<QueueSample, QueueUsage>>>> parts = new ArrayList<>();
-        byLoop.forEach((loop, queues) -> parts.add(BatchedLoopQuery.query(
-                loop, queues, BatchedLoopQuery.QUEUES,
+        byLoop.forEach((loop, queues) -> parts.add(LoopQueries.query(
+                loop, queues,
                 before -> Map.entry(before, compare(before)))));
-        return BatchedLoopQuery.concat(parts).thenApply(all -> {
+        return LoopQueries.concat(parts).thenApply(all -> {
             Map<QueueSample, QueueUsage> states = new IdentityHashMap<>();
             all.forEach(each -> states.put(each.getKey(), each.getValue()));
             return states;
@@ -313,10 +313,10 @@ public record AddressStateCollector(
             AccountSample sample, Map<QueueSample, QueueUsage> states) {
         CapacityAccount account = sample.account();
         List<QueueUsage> queues = sample.queues().stream().map(states::get).toList();
-        CompletableFuture<List<BlockedProducer>> waiting = BatchedLoopQuery.concat(blockedProducers(sample));
+        CompletableFuture<List<BlockedProducer>> waiting = LoopQueries.concat(blockedProducers(sample));
         CompletableFuture<List<long[]>> credit = account.creditHolders() == 0
                 ? CompletableFuture.completedFuture(List.of())
-                : BatchedLoopQuery.onLoops(
+                : LoopQueries.onLoops(
                         contexts, context -> sessions[context.loop().index()].credits().reservedIn(account));
         return waiting.thenCombine(credit, (producers, reserved) -> new AddressView(
                 account.virtualHost(), account.name(), account.kind().label(),
@@ -337,7 +337,7 @@ public record AddressStateCollector(
             }
             int position = parts.size() + 1;
             CapacityRequest.Requester holder = ticket.requester();
-            parts.add(BatchedLoopQuery.query(ticket.loop(), () -> !holder.isWaitingFor(ticket)
+            parts.add(LoopQueries.query(ticket.loop(), () -> !holder.isWaitingFor(ticket)
                     ? List.<BlockedProducer>of() // unblocked since the sample
                     : List.of(new BlockedProducer(
                             holder.connection(), holder.client(), holder.producer(), limit + viaDivert(host, ticket),

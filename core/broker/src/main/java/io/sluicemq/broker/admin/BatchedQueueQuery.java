@@ -2,7 +2,7 @@ package io.sluicemq.broker.admin;
 
 import io.sluicemq.api.admin.QueueDescriptor;
 import io.sluicemq.base.Loop;
-import io.sluicemq.broker.eventloop.BatchedLoopQuery;
+import io.sluicemq.broker.eventloop.LoopQueries;
 import io.sluicemq.broker.eventloop.QueueProxy;
 import io.sluicemq.broker.queue.Queue;
 import io.sluicemq.broker.routing.RoutingTable;
@@ -22,7 +22,8 @@ import java.util.function.Function;
  */
 public final class BatchedQueueQuery {
 
-    public static final int BATCH_SIZE = 4 * BatchedLoopQuery.QUEUES;
+    /** Bounds the results that are held before the collector reduces them. */
+    public static final int BATCH_SIZE = 1024;
 
     private record IndexedQueue(int index, QueueDescriptor info, Queue queue) {}
 
@@ -65,12 +66,12 @@ public final class BatchedQueueQuery {
             index++;
         }
         List<CompletableFuture<List<IndexedResult<T>>>> parts = new ArrayList<>();
-        byLoop.forEach((loop, queues) -> parts.add(BatchedLoopQuery.query(
-                loop, queues, BatchedLoopQuery.QUEUES,
+        byLoop.forEach((loop, queues) -> parts.add(LoopQueries.query(
+                loop, queues,
                 each -> each.queue().isRemoved()
                         ? null
                         : new IndexedResult<>(each.index(), query.apply(each.info(), each.queue())))));
-        return BatchedLoopQuery.concat(parts).thenApply(all -> all.stream()
+        return LoopQueries.concat(parts).thenApply(all -> all.stream()
                 .sorted(Comparator.comparingInt(IndexedResult::index))
                 .map(IndexedResult::result)
                 .toList());

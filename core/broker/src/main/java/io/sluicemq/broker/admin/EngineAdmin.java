@@ -53,8 +53,8 @@ import io.sluicemq.api.topology.TopologyOperations.QueueStatus;
 import io.sluicemq.base.AuditLogger;
 import io.sluicemq.base.CountFormat;
 import io.sluicemq.base.LogEvent;
-import io.sluicemq.broker.eventloop.BatchedLoopQuery;
 import io.sluicemq.broker.eventloop.LoopContext;
+import io.sluicemq.broker.eventloop.LoopQueries;
 import io.sluicemq.broker.eventloop.QueueProxy;
 import io.sluicemq.broker.host.DeclarationPlan;
 import io.sluicemq.broker.host.VirtualHost;
@@ -91,7 +91,7 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * The core's part of the admin API. Immutable; may be called from any thread. Topology is read from the published routing
- * table, and loop-owned state through {@link BatchedLoopQuery}.
+ * table, and loop-owned state through {@link LoopQueries}.
  */
 public abstract class EngineAdmin implements BrokerAdmin {
 
@@ -135,7 +135,7 @@ public abstract class EngineAdmin implements BrokerAdmin {
     @Override
     public CompletableFuture<BrokerOverview> overview() {
         long requestedNanos = contexts[0].loop().nanoTime();
-        CompletableFuture<List<LoopOverview>> parts = BatchedLoopQuery.onLoops(
+        CompletableFuture<List<LoopOverview>> parts = LoopQueries.onLoops(
                 contexts, context -> LoopOverview.of(context, sessions[context.loop().index()], requestedNanos));
         return parts.thenCombine(contexts[0].alarms().query(), (all, alarm) -> {
             BrokerCounters counters =
@@ -158,7 +158,7 @@ public abstract class EngineAdmin implements BrokerAdmin {
 
     @Override
     public CompletableFuture<@Nullable Void> pingLoops() {
-        return BatchedLoopQuery.onLoops(contexts, _ -> true).<@Nullable Void>thenApply(_ -> null);
+        return LoopQueries.onLoops(contexts, _ -> true).<@Nullable Void>thenApply(_ -> null);
     }
 
     private record LoopOverview(BrokerCounters counters, MessageRates rates, LoopView view) {
@@ -312,9 +312,9 @@ public abstract class EngineAdmin implements BrokerAdmin {
 
     @Override
     public CompletableFuture<List<ConnectionView>> connections() {
-        return BatchedLoopQuery.concat(contexts, context -> {
+        return LoopQueries.concat(contexts, context -> {
             SessionRegistry registry = sessions[context.loop().index()];
-            return BatchedLoopQuery.queryAll(context.loop(), registry::all, BatchedLoopQuery.CONNECTIONS,
+            return LoopQueries.queryAll(context.loop(), registry::all,
                     session -> registry.all().contains(session) ? session.view() : null);
         });
     }
@@ -342,7 +342,7 @@ public abstract class EngineAdmin implements BrokerAdmin {
 
     static CompletableFuture<List<ResourceHolderView>> largestHolders(
             LoopContext[] contexts, Function<LoopContext, List<ResourceHolderView>> query) {
-        return BatchedLoopQuery.onLoops(contexts, query).thenApply(all -> {
+        return LoopQueries.onLoops(contexts, query).thenApply(all -> {
             LargestHolders largest = new LargestHolders();
             all.forEach(largest::addAll);
             return largest.list();
@@ -358,7 +358,7 @@ public abstract class EngineAdmin implements BrokerAdmin {
 
     @Override
     public CompletableFuture<List<BrokerEvent>> events() {
-        return BatchedLoopQuery.onLoops(contexts, each -> each.metrics().recentEvents().all())
+        return LoopQueries.onLoops(contexts, each -> each.metrics().recentEvents().all())
                 .thenApply(all -> all.stream()
                         .flatMap(List::stream)
                         .sorted(Comparator.comparingLong(BrokerEvent::atMillis).reversed())
@@ -367,7 +367,7 @@ public abstract class EngineAdmin implements BrokerAdmin {
 
     @Override
     public CompletableFuture<List<UnroutedView>> unrouted() {
-        return BatchedLoopQuery.onLoops(contexts, context -> context.metrics().unrouted().all())
+        return LoopQueries.onLoops(contexts, context -> context.metrics().unrouted().all())
                 .thenApply(all -> all.stream()
                         .flatMap(List::stream)
                         .collect(Collectors.toMap(
@@ -380,14 +380,14 @@ public abstract class EngineAdmin implements BrokerAdmin {
 
     @Override
     public CompletableFuture<BlockingEpisodes> blockingEpisodes() {
-        return BatchedLoopQuery.onLoops(contexts, context -> context.metrics().episodes().snapshot())
+        return LoopQueries.onLoops(contexts, context -> context.metrics().episodes().snapshot())
                 .thenApply(all -> all.stream().reduce(BlockingEpisodes.NONE, BlockingEpisodes::plus));
     }
 
     @Override
     public CompletableFuture<?> restoreActivity(BlockingEpisodes blocking, List<BrokerEvent> events) {
         Predicate<String> exists = host -> host.isEmpty() || hosts.containsKey(host);
-        return BatchedLoopQuery.onLoops(contexts, context -> {
+        return LoopQueries.onLoops(contexts, context -> {
             // Each loop takes a share of the episodes, because each has only a share of the memory.
             context.metrics().episodes().restore(new BlockingEpisodes(blocking.sinceMillis(),
                     IntStream.range(0, blocking.episodes().size())
@@ -424,8 +424,8 @@ public abstract class EngineAdmin implements BrokerAdmin {
 
     private CompletableFuture<List<TrafficSample>> traffic(
             LoopContext[] loops, Function<TrafficRecorder, List<TrafficSample>> query) {
-        return BatchedLoopQuery.onLoops(loops, context -> query.apply(context.metrics().traffic())).thenCompose(
-                parts -> BatchedLoopQuery.query(contexts[0].loop(), () -> contexts[0].metrics().traffic().sum(parts)));
+        return LoopQueries.onLoops(loops, context -> query.apply(context.metrics().traffic())).thenCompose(
+                parts -> LoopQueries.query(contexts[0].loop(), () -> contexts[0].metrics().traffic().sum(parts)));
     }
 
     @Override
@@ -614,7 +614,7 @@ public abstract class EngineAdmin implements BrokerAdmin {
 
     @Override
     public CompletableFuture<Boolean> closeConnection(AdminCaller caller, String name, String reason) {
-        CompletableFuture<List<Boolean>> results = BatchedLoopQuery.onLoops(
+        CompletableFuture<List<Boolean>> results = LoopQueries.onLoops(
                 contexts, context -> sessions[context.loop().index()].forceClose(name, caller, reason));
         return results.thenApply(found -> {
             boolean closed = found.contains(true);

@@ -15,8 +15,8 @@ import io.sluicemq.api.topology.TopologyOperations.BindingSpec;
 import io.sluicemq.broker.admin.diagnosis.BrokerFlows;
 import io.sluicemq.broker.admin.diagnosis.HostTopology;
 import io.sluicemq.broker.admin.diagnosis.HostTopology.SharedBlock;
-import io.sluicemq.broker.eventloop.BatchedLoopQuery;
 import io.sluicemq.broker.eventloop.LoopContext;
+import io.sluicemq.broker.eventloop.LoopQueries;
 import io.sluicemq.broker.host.VirtualHost;
 import io.sluicemq.broker.queue.Queue;
 import io.sluicemq.broker.queue.QueueFlow;
@@ -46,18 +46,18 @@ record EngineDiagnostics(
     @Override
     public CompletableFuture<FlowSnapshot> snapshot() {
         List<VirtualHost> all = served.get();
-        CompletableFuture<List<QueueFlow>> flows = BatchedLoopQuery.concat(contexts, context -> BatchedLoopQuery
-                .queryAll(context.loop(), () -> context.queues().all(), BatchedLoopQuery.QUEUES,
+        CompletableFuture<List<QueueFlow>> flows = LoopQueries.concat(contexts, context -> LoopQueries
+                .queryAll(context.loop(), () -> context.queues().all(),
                         queue -> flowOf(context, queue)));
-        CompletableFuture<List<UnroutedProducerView>> unrouted = BatchedLoopQuery.concat(contexts,
-                context -> BatchedLoopQuery.query(context.loop(), context.metrics().unroutedProducers()::all));
-        CompletableFuture<List<UnroutedProducerView>> alternate = BatchedLoopQuery.concat(contexts,
-                context -> BatchedLoopQuery.query(context.loop(), context.metrics().alternateProducers()::all));
+        CompletableFuture<List<UnroutedProducerView>> unrouted = LoopQueries.concat(contexts,
+                context -> LoopQueries.query(context.loop(), context.metrics().unroutedProducers()::all));
+        CompletableFuture<List<UnroutedProducerView>> alternate = LoopQueries.concat(contexts,
+                context -> LoopQueries.query(context.loop(), context.metrics().alternateProducers()::all));
         CompletableFuture<List<Long>> times =
-                BatchedLoopQuery.onLoops(contexts, context -> context.loop().currentTimeMillis());
+                LoopQueries.onLoops(contexts, context -> context.loop().currentTimeMillis());
         Map<VirtualHost, CompletableFuture<List<SharedBlock>>> blocks = new LinkedHashMap<>();
         all.forEach(host -> blocks.put(host, sharedBlocks(host)));
-        return BatchedLoopQuery
+        return LoopQueries
                 .all(Stream.concat(Stream.of(flows, unrouted, alternate, times), blocks.values().stream()))
                 .thenApply(_ -> {
                     List<HostTopology> parts = new ArrayList<>();
@@ -79,7 +79,7 @@ record EngineDiagnostics(
     private static CompletableFuture<List<SharedBlock>> sharedBlocks(VirtualHost host) {
         List<CapacityAccount> full = host.aggregateAccounts().stream()
                 .filter(each -> each.hasWaiters() || each.isAboveResumeThreshold()).toList();
-        return BatchedLoopQuery.query(host.home().loop(), full, BatchedLoopQuery.CONNECTIONS,
+        return LoopQueries.query(host.home().loop(), full,
                 account -> QueueFlow.Block.of(account) instanceof QueueFlow.Block block
                         ? new SharedBlock(block,
                                 account.kind() == CapacityAccount.Kind.VIRTUAL_HOST ? null : host.boundQueues(account))

@@ -10,8 +10,8 @@ import io.sluicemq.api.admin.ResourceAlarmView;
 import io.sluicemq.api.topology.QueueKind;
 import io.sluicemq.base.HistogramData;
 import io.sluicemq.base.resource.Resource;
-import io.sluicemq.broker.eventloop.BatchedLoopQuery;
 import io.sluicemq.broker.eventloop.LoopContext;
+import io.sluicemq.broker.eventloop.LoopQueries;
 import io.sluicemq.broker.flow.credit.CreditRegistry;
 import io.sluicemq.broker.host.VirtualHost;
 import io.sluicemq.broker.observe.metrics.BrokerCounters;
@@ -109,12 +109,12 @@ record MetricsCollector(Collection<VirtualHost> hosts, LoopContext[] contexts, S
     CompletableFuture<MetricsSnapshot> collect(Supplier<CompletableFuture<List<QueueSample>>> sampleQueues) {
         CompletableFuture<List<LoopSample>> loops = loops();
         CompletableFuture<List<QueueSample>> queues = sampleQueues.get();
-        CompletableFuture<List<AccountSample>> others = BatchedLoopQuery.concat(
+        CompletableFuture<List<AccountSample>> others = LoopQueries.concat(
                 List.copyOf(hosts).stream().map(this::aggregateAccounts).toList());
         CompletableFuture<List<Map.Entry<CapacityAccount, long[]>>> reserved =
-                BatchedLoopQuery.concat(contexts, context -> {
+                LoopQueries.concat(contexts, context -> {
                     CreditRegistry credits = sessions[context.loop().index()].credits();
-                    return BatchedLoopQuery.queryAll(context.loop(), credits::accounts, BatchedLoopQuery.QUEUES,
+                    return LoopQueries.queryAll(context.loop(), credits::accounts,
                             account -> Map.entry(account, credits.reservedIn(account)));
                 });
         return CompletableFuture.allOf(queues, others, reserved, loops)
@@ -133,17 +133,17 @@ record MetricsCollector(Collection<VirtualHost> hosts, LoopContext[] contexts, S
 
     /** Must be the first query, so that the measured loop latency excludes the other queries. */
     private CompletableFuture<List<LoopSample>> loops() {
-        return BatchedLoopQuery.concat(contexts, context -> {
+        return LoopQueries.concat(contexts, context -> {
             long requestedNanos = context.loop().nanoTime();
-            return BatchedLoopQuery.query(context.loop(),
+            return LoopQueries.query(context.loop(),
                     () -> List.of(LoopSample.of(context, sessions[context.loop().index()], requestedNanos)));
         });
     }
 
     /** The exchange and virtual host accounts. */
     private CompletableFuture<List<AccountSample>> aggregateAccounts(VirtualHost host) {
-        return BatchedLoopQuery.query(
-                host.home().loop(), host.aggregateAccounts(), BatchedLoopQuery.QUEUES,
+        return LoopQueries.query(
+                host.home().loop(), host.aggregateAccounts(),
                 account -> AccountSample.of(account, host.home().loop().nanoTime()).orElse(null));
     }
 

@@ -8,7 +8,7 @@ import io.sluicemq.api.admin.OperationRejectedException;
 import io.sluicemq.api.message.BodyWriter;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.base.LoopOwned;
-import io.sluicemq.broker.eventloop.BatchedLoopQuery;
+import io.sluicemq.broker.eventloop.LoopQueries;
 import io.sluicemq.broker.eventloop.LoopStorage;
 import java.nio.ByteBuffer;
 import java.util.concurrent.CompletableFuture;
@@ -35,7 +35,7 @@ final class UploadOperation implements MessageAdmin.BodyUpload, BodyWriter.Liste
 
     @Override
     public CompletableFuture<@Nullable Void> write(byte[] piece) {
-        return BatchedLoopQuery.<@Nullable Void>start(storage.loop(), result -> {
+        return LoopQueries.<@Nullable Void>start(storage.loop(), result -> {
             written = result;
             if (failure != null) {
                 onFailed(failure);

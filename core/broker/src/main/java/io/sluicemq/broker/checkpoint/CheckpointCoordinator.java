@@ -5,13 +5,15 @@ import static io.sluicemq.broker.checkpoint.CheckpointChunks.chunk;
 import static java.util.Objects.requireNonNull;
 
 import io.sluicemq.base.ConcurrentCounter;
+import io.sluicemq.base.Jobs;
 import io.sluicemq.base.LogEvent;
 import io.sluicemq.base.LogRateLimiter;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.base.OneShotTimer;
-import io.sluicemq.broker.eventloop.BatchedLoopQuery;
+import io.sluicemq.base.resource.Holder;
 import io.sluicemq.broker.eventloop.LoopContext;
+import io.sluicemq.broker.eventloop.LoopQueries;
 import io.sluicemq.broker.host.VirtualHost;
 import io.sluicemq.broker.queue.Queue;
 import io.sluicemq.broker.queue.checkpoint.QueueSnapshot;
@@ -35,7 +37,7 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Schedules checkpoints and collects their contents from each loop in turn, a bounded amount per iteration. Owned by
+ * Schedules checkpoints and collects their contents from each loop in turn, in jobs. Owned by
  * the first loop.
  *
  * <p>A checkpoint at position P must include the effects of all records below P, which may still be in flight between
@@ -236,7 +238,7 @@ public final class CheckpointCoordinator {
 
     /** Writes a checkpoint at a new position, and fails if it was not written. May be called from any thread. */
     public CompletableFuture<Void> checkpoint() {
-        return BatchedLoopQuery.start(home, done -> {
+        return LoopQueries.start(home, done -> {
             contexts[0].storage().journal().appendPadding(); // the last checkpoint may be at the end of the journal
             checkpointNow(() -> {
                 if (lastFailed || journal.state().isFinal()) {
@@ -259,7 +261,7 @@ public final class CheckpointCoordinator {
         current = journal.beginCheckpoint(journal.end());
         loopsAtBarrier = 0;
         for (LoopContext from : contexts) {
-            home.send(from.loop(), () -> from.tasks().afterSlicedTasks(() -> {
+            home.send(from.loop(), () -> from.tasks().afterAtomicJobs(() -> {
                 for (LoopContext to : contexts) {
                     from.loop().send(to.loop(), () -> onBarrier(to));
                 }
@@ -299,7 +301,7 @@ public final class CheckpointCoordinator {
             ByteBuffer chunk = chunk(CHUNK_BYTES).put(CheckpointChunkType.BODIES);
             bodies.encodeNext(chunk);
             append(chunk.flip());
-            home.execute(() -> collectBodies(bodies));
+            home.jobs(Holder.BROKER).execute(() -> collectBodies(bodies));
         }
     }
 
@@ -336,24 +338,26 @@ public final class CheckpointCoordinator {
     private final class QueueCollector implements Runnable {
 
         private final LoopContext context;
+        private final Jobs jobs;
         private final Deque<Queue> remaining;
         private final ByteBuffer buffer = chunk(CHUNK_BYTES);
         private @Nullable QueueSnapshot snapshot;
 
         QueueCollector(LoopContext context) {
             this.context = context;
+            this.jobs = context.loop().jobs(Holder.BROKER);
             this.remaining = new ArrayDeque<>(context.queues().withDeleted());
         }
 
         @Override
         public void run() {
             if (requireNonNull(current).pendingBytes() > MAX_PENDING_BYTES) {
-                context.loop().schedule(BACKOFF_NANOS, this);
+                jobs.schedule(BACKOFF_NANOS, this);
                 return;
             }
             List<ByteBuffer> chunks = new ArrayList<>();
             int bytes = 0;
-            while (bytes < CHUNK_BYTES) {
+            while (bytes < CHUNK_BYTES && jobs.hasTime()) {
                 if (snapshot == null) {
                     Queue queue = remaining.poll();
                     if (queue == null) {
@@ -367,7 +371,7 @@ public final class CheckpointCoordinator {
                     snapshot = null;
                 }
                 buffer.flip();
-                bytes += Math.max(buffer.remaining(), CHUNK_BYTES / 64);
+                bytes += buffer.remaining();
                 // Copy to an exact-size buffer: there may be many queues, and most need only a few bytes.
                 chunks.add(chunk(buffer.remaining()).put(buffer).flip());
             }
@@ -380,7 +384,7 @@ public final class CheckpointCoordinator {
                 if (done) {
                     collectQueues(context.loop().index() + 1);
                 } else {
-                    home.send(context.loop(), () -> context.loop().execute(this));
+                    home.send(context.loop(), () -> jobs.execute(this));
                 }
             });
         }

@@ -1,7 +1,9 @@
 package io.sluicemq.broker.checkpoint;
 
+import io.sluicemq.base.Jobs;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
+import io.sluicemq.base.resource.Holder;
 import io.sluicemq.broker.eventloop.LoopContext;
 import io.sluicemq.broker.journal.JournalRecordType;
 import io.sluicemq.broker.journal.MessageRecord;
@@ -46,7 +48,6 @@ public final class CompactionHandler implements CompactionListener {
 
     private static final long MISSING = -1;
     private static final int MOVE_BYTES = 2 * Long.BYTES;
-    private static final int QUEUES_PER_TASK = 256;
     /** Each of these queues of a loop reads one index block at a time. No space is freed until the last one is done. */
     private static final int CONCURRENT_QUEUES = 8;
     /** A queue applies its part of a batch in one task, which other clients wait for. */
@@ -180,11 +181,12 @@ public final class CompactionHandler implements CompactionListener {
         return held;
     }
 
-    /** Visits a loop's queues in several tasks, and then runs the steps that each visit has added, in their order. */
+    /** Visits a loop's queues in a job, and then runs the steps that each visit has added, in their order. */
     private void forEachQueue(LoopContext context, Iterator<Queue> queues,
             BiConsumer<Queue, Collection<Consumer<Runnable>>> visit, ArrayDeque<Consumer<Runnable>> steps,
             Runnable afterAllLoops) {
-        for (int i = 0; i < QUEUES_PER_TASK && queues.hasNext(); i++) {
+        Jobs jobs = context.loop().jobs(Holder.BROKER);
+        while (queues.hasNext() && jobs.hasTime()) {
             if (context.queues().find(queues.next().id()) instanceof Queue queue) { // it may have been deleted
                 ArrayDeque<Consumer<Runnable>> own = new ArrayDeque<>(0);
                 visit.accept(queue, own);
@@ -194,7 +196,7 @@ public final class CompactionHandler implements CompactionListener {
             }
         }
         if (queues.hasNext()) {
-            context.loop().execute(() -> forEachQueue(context, queues, visit, steps, afterAllLoops));
+            jobs.execute(() -> forEachQueue(context, queues, visit, steps, afterAllLoops));
         } else {
             int[] running = {CONCURRENT_QUEUES};
             for (int i = 0; i < CONCURRENT_QUEUES; i++) {
@@ -212,7 +214,7 @@ public final class CompactionHandler implements CompactionListener {
         if (steps.isEmpty()) {
             onDone.run();
         } else {
-            steps.remove().accept(() -> loop.execute(() -> runInTurn(loop, steps, onDone)));
+            steps.remove().accept(() -> loop.jobs(Holder.BROKER).execute(() -> runInTurn(loop, steps, onDone)));
         }
     }
 
@@ -251,10 +253,10 @@ public final class CompactionHandler implements CompactionListener {
     private void afterBarrier(Runnable task) {
         pendingLoops = contexts.length * contexts.length;
         for (LoopContext from : contexts) {
-            home.send(from.loop(), () -> from.tasks().afterSlicedTasks(() -> {
+            home.send(from.loop(), () -> from.tasks().afterAtomicJobs(() -> {
                 for (LoopContext to : contexts) {
                     from.loop().send(to.loop(),
-                            () -> to.tasks().afterSlicedTasks(() -> to.loop().send(home, () -> onLoopDone(task))));
+                            () -> to.tasks().afterAtomicJobs(() -> to.loop().send(home, () -> onLoopDone(task))));
                 }
             }));
         }

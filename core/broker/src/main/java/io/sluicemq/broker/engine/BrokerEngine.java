@@ -34,9 +34,9 @@ import io.sluicemq.broker.checkpoint.CheckpointCoordinator;
 import io.sluicemq.broker.checkpoint.CompactionHandler;
 import io.sluicemq.broker.checkpoint.IndexBlockRewriter;
 import io.sluicemq.broker.checkpoint.RequestedCompaction;
-import io.sluicemq.broker.eventloop.BatchedLoopQuery;
 import io.sluicemq.broker.eventloop.CrossLoopCallback;
 import io.sluicemq.broker.eventloop.LoopContext;
+import io.sluicemq.broker.eventloop.LoopQueries;
 import io.sluicemq.broker.eventloop.LoopStorage;
 import io.sluicemq.broker.eventloop.QueueProxy;
 import io.sluicemq.broker.feature.link.HostLinks;
@@ -84,8 +84,6 @@ import org.jspecify.annotations.Nullable;
 
 /** Assembles the broker from virtual hosts and event loops. Callable from any loop; loops own all mutable state. */
 public final class BrokerEngine implements LinkBroker {
-
-    private static final int QUEUES_PER_SAVE = 256;
 
     private final LoopContext[] contexts;
     private final SessionRegistry[] sessions;
@@ -189,7 +187,7 @@ public final class BrokerEngine implements LinkBroker {
      */
     public CompletableFuture<?> serveOnly(Function<String, @Nullable String> refusal) {
         refusals.publish(refusal);
-        return BatchedLoopQuery.all(Arrays.stream(contexts).map(context -> onLoop(context.loop(), () -> {
+        return LoopQueries.all(Arrays.stream(contexts).map(context -> onLoop(context.loop(), () -> {
             for (ServerSession session : List.copyOf(sessions[context.loop().index()].all())) {
                 if (refusal.apply(session.virtualHost()) instanceof String reason) {
                     session.requestClose(reason);
@@ -231,7 +229,7 @@ public final class BrokerEngine implements LinkBroker {
             return CompletableFuture.completedFuture(null);
         }
         // A second deletion could outlast the first, and affect a new host with this name.
-        return BatchedLoopQuery.query(homeLoop(), () -> host.deleteOnce(() -> delete(host)))
+        return LoopQueries.query(homeLoop(), () -> host.deleteOnce(() -> delete(host)))
                 .thenCompose(deleted -> deleted);
     }
 
@@ -241,7 +239,7 @@ public final class BrokerEngine implements LinkBroker {
                 () -> accessChanged().thenCompose(_ -> HostPlacement.of(host).beginDeletion()))
                 .thenCompose(_ -> removeDuplicateIds(name))
                 .thenCompose(_ -> HostPlacement.of(host).endDeletion())
-                .thenCompose(_ -> BatchedLoopQuery.all(Arrays.stream(contexts)
+                .thenCompose(_ -> LoopQueries.all(Arrays.stream(contexts)
                         .map(context -> onLoop(context.loop(), () -> context.metrics().removeVirtualHost(name)))))
                 .thenCompose(_ -> onLoop(homeLoop(), () -> hosts.remove(name, host)));
     }
@@ -286,7 +284,7 @@ public final class BrokerEngine implements LinkBroker {
 
     /** A later virtual host with this name must accept the same IDs. The checkpoint prevents their recovery. */
     private CompletableFuture<Void> removeDuplicateIds(String virtualHost) {
-        return BatchedLoopQuery.start(homeLoop(), done -> {
+        return LoopQueries.start(homeLoop(), done -> {
             if (contexts[0].storage().duplicateIds().removeVirtualHost(virtualHost)) {
                 contexts[0].storage().journal().appendPadding(); // the last checkpoint may be at the end of the journal
                 checkpoints.checkpointNow(() -> done.complete(null));
@@ -301,11 +299,11 @@ public final class BrokerEngine implements LinkBroker {
         VirtualHost host = hosts.get(virtualHost);
         return host == null
                 ? CompletableFuture.completedFuture(true)
-                : BatchedLoopQuery.query(host.home().loop(), host::ensureAccount);
+                : LoopQueries.query(host.home().loop(), host::ensureAccount);
     }
 
     private static CompletableFuture<Void> onLoop(Loop loop, Runnable task) {
-        return BatchedLoopQuery.query(loop, () -> {
+        return LoopQueries.query(loop, () -> {
             task.run();
             return null;
         });
@@ -388,7 +386,7 @@ public final class BrokerEngine implements LinkBroker {
 
     /** Writes a checkpoint ahead of its schedule, and completes even if that fails. Sessions may continue. */
     public CompletableFuture<Void> checkpoint() {
-        return BatchedLoopQuery.start(homeLoop(), done -> checkpoints.checkpointNow(() -> done.complete(null)));
+        return LoopQueries.start(homeLoop(), done -> checkpoints.checkpointNow(() -> done.complete(null)));
     }
 
     /**
@@ -414,19 +412,19 @@ public final class BrokerEngine implements LinkBroker {
 
     /** Like {@link #finalCheckpoint}, but only waits until all records are durable, so the next recovery replays more. */
     public CompletableFuture<Void> finalSync() {
-        return stopExtensions().thenCompose(_ -> BatchedLoopQuery.all(Stream.of(contexts)
-                .map(context -> BatchedLoopQuery
+        return stopExtensions().thenCompose(_ -> LoopQueries.all(Stream.of(contexts)
+                .map(context -> LoopQueries
                         .<Void>start(context.loop(),
                                 done -> context.storage().whenDurable(() -> done.complete(null))))));
     }
 
     private CompletableFuture<Void> stopExtensions() {
-        return awaitWaitingWrites().thenCompose(_ -> BatchedLoopQuery.all(
+        return awaitWaitingWrites().thenCompose(_ -> LoopQueries.all(
                 hosts.values().stream().filter(host -> !host.freeze().isFrozen()).map(VirtualHost::stopExtensions)));
     }
 
     private CompletableFuture<Void> awaitWaitingWrites() {
-        return BatchedLoopQuery.start(homeLoop(), done -> afterWaitingWrites(0, () -> done.complete(null)));
+        return LoopQueries.start(homeLoop(), done -> afterWaitingWrites(0, () -> done.complete(null)));
     }
 
     /**
@@ -437,19 +435,19 @@ public final class BrokerEngine implements LinkBroker {
      *     wait in a prepared transaction or as dead letters
      */
     public CompletableFuture<Long> saveTransientMessages(Duration limit) {
-        return BatchedLoopQuery.<Long>start(homeLoop(),
+        return LoopQueries.<Long>start(homeLoop(),
                 started -> afterWaitingWrites(0, () -> started.complete(homeLoop().nanoTime() + limit.toNanos())))
-                .thenCompose(deadline -> BatchedLoopQuery.concat(contexts,
-                        context -> BatchedLoopQuery.queryAll(context.loop(), context.queues()::all, QUEUES_PER_SAVE,
+                .thenCompose(deadline -> LoopQueries.concat(contexts,
+                        context -> LoopQueries.queryAll(context.loop(), context.queues()::all,
                                 queue -> queue.persistence().saveTransient(deadline))))
-                .thenCompose(parts -> BatchedLoopQuery.all(parts.stream())
+                .thenCompose(parts -> LoopQueries.all(parts.stream())
                         .thenApply(_ -> parts.stream().mapToLong(CompletableFuture::resultNow).sum()));
     }
 
     /** Waits for waiting journal writes, then counts the transient messages of durable queues that a checkpoint omits. */
     public CompletableFuture<Long> countTransientMessages() {
-        return awaitWaitingWrites().thenCompose(_ -> BatchedLoopQuery.concat(contexts,
-                context -> BatchedLoopQuery.queryAll(context.loop(), context.queues()::all, QUEUES_PER_SAVE,
+        return awaitWaitingWrites().thenCompose(_ -> LoopQueries.concat(contexts,
+                context -> LoopQueries.queryAll(context.loop(), context.queues()::all,
                         queue -> queue.persistence().countTransient())))
                 .thenApply(counts -> counts.stream().mapToLong(Long::longValue).sum());
     }
@@ -582,26 +580,26 @@ public final class BrokerEngine implements LinkBroker {
      */
     public CompletableFuture<Void> accessChanged() {
         hosts.values().forEach(VirtualHost::accessChanged);
-        return BatchedLoopQuery.all(Arrays.stream(sessions).map(SessionRegistry::accessChanged));
+        return LoopQueries.all(Arrays.stream(sessions).map(SessionRegistry::accessChanged));
     }
 
     /** Sums the counters of all loops. The result is not an atomic snapshot. */
     public CompletableFuture<BrokerCounters> counters() {
-        return BatchedLoopQuery.onLoops(contexts, context -> context.metrics().snapshot())
+        return LoopQueries.onLoops(contexts, context -> context.metrics().snapshot())
                 .thenApply(all -> all.stream().reduce(BrokerCounters.ZERO, BrokerCounters::plus));
     }
 
     /** Applies the settings to existing and future addresses. May be called from any thread. */
     public CompletableFuture<Void> addressSettings(AddressSettings next) {
         settings.publish(settings().withAddressSettings(next));
-        return BatchedLoopQuery.all(List.copyOf(hosts.values()).stream().map(this::applyAddressSettings));
+        return LoopQueries.all(List.copyOf(hosts.values()).stream().map(this::applyAddressSettings));
     }
 
     private CompletableFuture<Void> applyAddressSettings(VirtualHost host) {
         List<CompletableFuture<Void>> applied =
                 Arrays.stream(contexts).map(_ -> new CompletableFuture<Void>()).toList();
         host.home().loop().execute(() -> host.addressSettings(settings().addressSettings(), applied));
-        return BatchedLoopQuery.all(applied.stream());
+        return LoopQueries.all(applied.stream());
     }
 
     /**

@@ -1,6 +1,7 @@
 package io.sluicemq.broker.eventloop;
 
 import io.sluicemq.base.LoopOwned;
+import io.sluicemq.base.TouchedEntries;
 import io.sluicemq.broker.queue.Queue;
 import java.util.Collection;
 import java.util.HashMap;
@@ -32,11 +33,13 @@ public final class LoopQueues {
     }
 
     public void add(Queue queue) {
+        TouchedEntries.add(TouchedEntries.PER_OBJECT);
         existing.add(queue);
         byId.put(queue.id(), queue);
     }
 
     public void onDeleted(Queue queue) {
+        TouchedEntries.add(TouchedEntries.PER_OBJECT);
         existing.remove(queue);
     }
 

@@ -10,23 +10,23 @@ import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Set;
 
-/** The schedulers of one event loop's long and periodic work, and barriers that wait for such work. */
+/** One event loop's periodic checks, and the barriers that wait for its atomic jobs. */
 @LoopOwned
 public final class LoopTasks {
 
     private final Loop loop;
-    private final PeriodicTaskScheduler periodicTasks;
+    private final PeriodicChecks periodicChecks;
     private final WorkScheduler matching;
     private final LoopTimeScheduler time;
     private final List<? extends Loop> loops;
 
-    /** The tasks that have yielded. */
-    private final Set<SlicedTask> slicedTasks = new LinkedHashSet<>();
+    /** The jobs that have yielded. */
+    private final Set<AtomicJob> atomicJobs = new LinkedHashSet<>();
 
     LoopTasks(Loop loop, List<? extends Loop> loops, LoopCounters counters) {
         this.loop = loop;
         this.loops = loops;
-        this.periodicTasks = new PeriodicTaskScheduler(loop, counters);
+        this.periodicChecks = new PeriodicChecks(loop, counters);
         this.matching = new WorkScheduler(loop);
         this.time = loop.timeScheduler();
     }
@@ -35,8 +35,8 @@ public final class LoopTasks {
         return loop;
     }
 
-    public PeriodicTaskScheduler periodicTasks() {
-        return periodicTasks;
+    public PeriodicChecks periodicChecks() {
+        return periodicChecks;
     }
 
     public WorkScheduler matching() {
@@ -52,22 +52,27 @@ public final class LoopTasks {
         return loops;
     }
 
-    void onYielded(SlicedTask task) {
-        slicedTasks.add(task);
+    void onYielded(AtomicJob task) {
+        atomicJobs.add(task);
     }
 
-    void onFinished(SlicedTask task) {
-        slicedTasks.remove(task);
+    int yieldedJobs() {
+        return atomicJobs.size();
     }
 
-    /** Runs {@code task} when the work that this loop has begun in slices is complete. Later work does not delay it. */
-    public void afterSlicedTasks(Runnable task) {
-        if (slicedTasks.isEmpty()) {
+    /** Returns whether the job had yielded. */
+    boolean onFinished(AtomicJob task) {
+        return atomicJobs.remove(task);
+    }
+
+    /** Runs {@code task} when the atomic jobs that this loop has begun are complete. Later work does not delay it. */
+    public void afterAtomicJobs(Runnable task) {
+        if (atomicJobs.isEmpty()) {
             task.run();
             return;
         }
         Completion all = Completion.of(loop, _ -> task.run());
-        for (SlicedTask each : slicedTasks) {
+        for (AtomicJob each : atomicJobs) {
             all.addPending();
             each.then(() -> all.succeed(loop));
         }

@@ -123,7 +123,7 @@ public record QueueProxy(Queue queue, LoopContext home, @Nullable String declare
     }
 
     /** Returns the step that commits or rolls back a prepared XA branch in a queue, whose loop is {@code home}. */
-    public static SlicedTask.Step resolvePrepared(LoopContext home, Queue queue, long branch, boolean commit) {
+    public static AtomicJob.Step resolvePrepared(LoopContext home, Queue queue, long branch, boolean commit) {
         return max -> {
             int count = queue.prepared().resolve(branch, commit, max, queue::enqueuePromised);
             home.memory().holders().onEnqueued(queue);

@@ -44,7 +44,7 @@ import org.jspecify.annotations.Nullable;
  */
 public final class DeclarationPlan {
 
-    /** The changes per loop task, which also share a journal sync. */
+    /** The changes in flight, which share journal syncs. */
     private static final int BATCH = 256;
 
     private record PlannedChange(Object spec, BiConsumer<QueueOwner, Callback<Object>> action) {}
@@ -268,8 +268,9 @@ public final class DeclarationPlan {
         Loop loop = host().home().loop();
         loop.execute(() -> {
             pending = batch.size();
-            batch.forEach(change -> host().change(loop, _ -> change.action().accept(owner, Callback.of(
-                    _ -> finished.run(), error -> reject(change.spec(), error, finished)))));
+            batch.forEach(change -> loop.jobs(host().holder()).execute(
+                    () -> host().change(loop, _ -> change.action().accept(owner, Callback.of(
+                            _ -> finished.run(), error -> reject(change.spec(), error, finished))))));
         });
     }
 

@@ -7,7 +7,7 @@ import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.admin.OperationRejectedException;
 import io.sluicemq.base.ConcurrentCounter;
 import io.sluicemq.base.SnapshotRef;
-import io.sluicemq.broker.eventloop.BatchedLoopQuery;
+import io.sluicemq.broker.eventloop.LoopQueries;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
@@ -70,7 +70,7 @@ public final class HostFreeze {
 
     /** Completes when a frozen host has no users, and fails if it is unfrozen first. */
     public CompletableFuture<Void> whenIdle() {
-        return BatchedLoopQuery.start(host.home().loop(), idle -> {
+        return LoopQueries.start(host.home().loop(), idle -> {
             awaitingIdle.add(idle);
             checkIdle();
         });

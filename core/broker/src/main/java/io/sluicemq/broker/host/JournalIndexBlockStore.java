@@ -3,6 +3,7 @@ package io.sluicemq.broker.host;
 import static java.util.Objects.requireNonNull;
 
 import io.sluicemq.api.admin.Counter;
+import io.sluicemq.base.Jobs;
 import io.sluicemq.base.LogEvent;
 import io.sluicemq.base.LogRateLimiter;
 import io.sluicemq.base.Loop;
@@ -66,6 +67,11 @@ final class JournalIndexBlockStore implements IndexBlockStore {
         this.counters = counters;
         this.queueHost = queueHost;
         this.failures = failures;
+    }
+
+    @Override
+    public Jobs jobs() {
+        return queue.jobs();
     }
 
     @Override

@@ -49,7 +49,7 @@ public final class LoopQueueHost implements QueueHost {
         this.services = new QueueServices(
                 context.loop(), context.memory(), context.counters(), context.metrics().traffic(),
                 context.metrics()::limitExceeded,
-                new LogRateLimiter(TimeUnit.SECONDS.toNanos(10)), context.tasks().matching(),
+                new LogRateLimiter(TimeUnit.SECONDS.toNanos(10)),
                 host.share(Resource.TOPOLOGY_MEMORY),
                 host.share(Resource.UNACKNOWLEDGED_MEMORY), host.share(Resource.SEARCH_INDEX_MEMORY),
                 host.share(Resource.DELIVERY_STATE_MEMORY),
@@ -94,7 +94,7 @@ public final class LoopQueueHost implements QueueHost {
     private void onJournalCapacity() {
         deadLetters.onJournalCapacity();
         observer.flush();
-        awaitingJournal.forEach(context.loop()::execute);
+        awaitingJournal.forEach(context.loop().jobs(host.holder())::execute);
         awaitingJournal.clear();
         if (context == host.home()) {
             host.resumeChanges();
@@ -142,7 +142,7 @@ public final class LoopQueueHost implements QueueHost {
         context.queues().onDeleted(queue);
         context.storage().disk().remove(queue);
         context.memory().holders().onRemoved(queue);
-        context.tasks().periodicTasks().cancel(queue);
+        context.tasks().periodicChecks().cancel(queue);
         if (queue.persistence().hasJournaledDeadLetters()) {
             queue.persistence().recordDeadLetters(context.storage().journal()::append);
             context.storage().journal().append(queue.persistence().tombstone());

@@ -9,11 +9,11 @@ import io.sluicemq.api.session.OutputHold;
 import io.sluicemq.base.LogEvent;
 import io.sluicemq.base.LogRateLimiter;
 import io.sluicemq.base.LoopOwned;
+import io.sluicemq.broker.eventloop.AtomicJob;
 import io.sluicemq.broker.eventloop.FanOutState;
 import io.sluicemq.broker.eventloop.LoopQueues;
 import io.sluicemq.broker.eventloop.LoopStorage;
 import io.sluicemq.broker.eventloop.LoopTasks;
-import io.sluicemq.broker.eventloop.SlicedTask;
 import io.sluicemq.broker.journal.BrokerJournal;
 import io.sluicemq.broker.journal.JournalBody;
 import io.sluicemq.broker.journal.MalformedRecordException;
@@ -58,7 +58,7 @@ final class QueueJournalAdapter implements QueueJournal {
 
     private boolean deletedFromFullJournal;
     private @Nullable JournalIndexBlockStore indexBlocks;
-    private @Nullable SlicedTask discards;
+    private @Nullable AtomicJob discards;
 
     QueueJournalAdapter(Queue queue, LoopTasks tasks, LoopStorage storage, LoopMemoryTracker memory,
             LoopCounters counters, LoopQueueHost queueHost) {
@@ -148,7 +148,7 @@ final class QueueJournalAdapter implements QueueJournal {
     @Override
     public void discardInSlices(BooleanSupplier removeOne) {
         if (discards == null) {
-            discards = new SlicedTask(tasks);
+            discards = new AtomicJob(tasks, queue.jobs().holder());
         }
         discards.repeat(removeOne).start();
     }

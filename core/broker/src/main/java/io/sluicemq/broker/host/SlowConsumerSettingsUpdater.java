@@ -185,9 +185,10 @@ final class SlowConsumerSettingsUpdater {
         }
         queue.slowConsumerSettings(next.rule, next.kind);
         if (next.rule == null) {
-            proxy.home().tasks().periodicTasks().cancel(queue);
+            proxy.home().tasks().periodicChecks().cancel(queue);
         } else {
-            proxy.home().tasks().periodicTasks().schedule(next.rule.periodNanos(), queue, queue::checkSlowConsumers);
+            proxy.home().tasks().periodicChecks().schedule(queue.jobs(), next.rule.periodNanos(), queue,
+                    queue::checkSlowConsumers);
         }
     }
 

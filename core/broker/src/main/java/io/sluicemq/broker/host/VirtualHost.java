@@ -3,6 +3,7 @@ package io.sluicemq.broker.host;
 import static java.util.Objects.requireNonNull;
 
 import io.sluicemq.api.BrokerError;
+import io.sluicemq.api.Completion;
 import io.sluicemq.api.auth.ResourceQuotas;
 import io.sluicemq.api.auth.UserPrincipal;
 import io.sluicemq.api.message.MessageFilter;
@@ -11,15 +12,16 @@ import io.sluicemq.api.topology.QueueKind;
 import io.sluicemq.api.topology.TemporaryNames;
 import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
 import io.sluicemq.base.ConcurrentCounter;
+import io.sluicemq.base.Job;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.PerNameCounter;
 import io.sluicemq.base.SnapshotRef;
 import io.sluicemq.base.resource.Holder;
 import io.sluicemq.base.resource.Resource;
 import io.sluicemq.base.resource.Share;
-import io.sluicemq.broker.eventloop.BatchedLoopQuery;
 import io.sluicemq.broker.eventloop.CrossLoopCallback;
 import io.sluicemq.broker.eventloop.LoopContext;
+import io.sluicemq.broker.eventloop.LoopQueries;
 import io.sluicemq.broker.eventloop.LoopStorage;
 import io.sluicemq.broker.eventloop.PublishObserver;
 import io.sluicemq.broker.eventloop.QueueProxy;
@@ -102,6 +104,8 @@ public final class VirtualHost implements RoutingView {
     /** Topology changes waiting for journal capacity, in order. */
     private final ArrayDeque<Runnable> postponed = new ArrayDeque<>(0);
     private boolean journalFull;
+    /** Completes when every queue has the latest settings. */
+    private CompletableFuture<Void> queuesConfigured = CompletableFuture.completedFuture(null);
     private final ConcurrentCounter queueIds;
     private final SnapshotRef<Boolean> deleted = new SnapshotRef<>(false);
     private final SnapshotRef<Boolean> stopping = new SnapshotRef<>(false);
@@ -263,9 +267,29 @@ public final class VirtualHost implements RoutingView {
     /** Restarts what the queues have suspended while the host was frozen. May be called from any thread. */
     public void resumeQueues() {
         for (LoopContext context : contexts) {
-            context.loop().execute(() -> queuesOn(context.loop()).forEach(Queue::onUnfrozen));
+            context.loop().execute(() -> context.loop().jobs(holder)
+                    .run(Job.forEach(queuesOn(context.loop()), Queue::onUnfrozen, () -> {})));
         }
         home.loop().execute(() -> retryDeadLetters(home.loop())); // see OverdueQueues.isPostponed
+    }
+
+    /** Visits the queues of the routing table in a job on each loop. Call on the topology's loop, where {@code done} runs. */
+    void forEachQueue(Consumer<Queue> action, Runnable done) {
+        Completion all = Completion.of(home.loop(), _ -> done.run());
+        List<QueueProxy> queues = table.get().queues();
+        for (LoopContext context : contexts) {
+            Loop loop = context.loop();
+            all.addPending();
+            home.loop().send(loop, () -> loop.jobs(holder).submit(Job.<QueueProxy>forEach(queues, proxy -> {
+                if (proxy.queue().loop() == loop) {
+                    LoopQueries.guarded(loop, () -> {
+                        action.accept(proxy.queue());
+                        return null;
+                    });
+                }
+            }, () -> all.succeed(loop))));
+        }
+        all.seal();
     }
 
     /** Returns the host's queues, including deleted ones that still have dead letters. Call on that loop. */
@@ -398,7 +422,7 @@ public final class VirtualHost implements RoutingView {
 
     /** Completes when every extension has {@linkplain HostExtension#stop stopped}. May be called from any thread. */
     public CompletableFuture<Void> stopExtensions() {
-        return BatchedLoopQuery.all(extensions.stream().map(HostExtension::stop));
+        return LoopQueries.all(extensions.stream().map(HostExtension::stop));
     }
 
     /** May be called from any loop. */
@@ -510,7 +534,7 @@ public final class VirtualHost implements RoutingView {
         if (!mayLimitMulticastAddresses()) {
             return CompletableFuture.completedFuture(null);
         }
-        return BatchedLoopQuery.start(home.loop(), done -> recount.startAfterImport(() -> done.complete(null)));
+        return LoopQueries.start(home.loop(), done -> recount.startAfterImport(() -> done.complete(null)));
     }
 
     MulticastRecount recount() {
@@ -700,7 +724,8 @@ public final class VirtualHost implements RoutingView {
         if (before.rules().equals(next.rules()) && before.topics().equals(next.topics())
                 && before.subscribers().equals(next.subscribers())
                 && before.policiesOf(name).equals(policies())) {
-            applied.forEach(each -> each.complete(null)); // only other tenants' policies have changed
+            // Only other tenants' policies have changed, or an earlier call is applying the same change.
+            var _ = queuesConfigured.thenRun(() -> applied.forEach(each -> each.complete(null)));
             return;
         }
         if (!before.policiesOf(name).equals(policies())) {
@@ -715,14 +740,20 @@ public final class VirtualHost implements RoutingView {
         if (deadLetterQueues.isAnyMissing()) {
             deadLetterQueues.createAll();
         }
-        for (QueueProxy proxy : table.get().queues()) {
-            Queue queue = proxy.queue();
-            AddressLimits limits = next.limitsOf(queue.spec());
-            proxy.run(home.loop(), () -> {
-                queue.reconfigure(next);
-                queue.limits(limits);
-            });
-        }
+        CompletableFuture<Void> configured = new CompletableFuture<>();
+        queuesConfigured = configured;
+        forEachQueue(queue -> {
+            AddressSettings latest = settings.get(); // the job of a later change may have visited the queue already
+            queue.reconfigure(latest);
+            queue.limits(latest.limitsOf(queue.spec()));
+        }, () -> {
+            onQueuesConfigured(before, next, applied);
+            configured.complete(null);
+        });
+    }
+
+    private void onQueuesConfigured(AddressSettings before, AddressSettings next,
+            List<CompletableFuture<Void>> applied) {
         retryDeadLetters(home.loop());
         Runnable complete = () -> {
             for (LoopContext context : contexts) {

@@ -2,8 +2,9 @@ package io.sluicemq.broker.host;
 
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
-import io.sluicemq.broker.eventloop.BatchedLoopQuery;
+import io.sluicemq.broker.eventloop.LoopQueries;
 import io.sluicemq.broker.eventloop.LoopStorage;
+import io.sluicemq.broker.queue.Queue;
 import io.sluicemq.broker.routing.Binding;
 import java.util.Collection;
 import java.util.List;
@@ -12,12 +13,11 @@ import java.util.function.Consumer;
 import java.util.function.Supplier;
 
 /**
- * Empties a virtual host, a batch per iteration, using the ordinary journal records. After a crash the host therefore
+ * Empties a virtual host, in jobs, using the ordinary journal records. After a crash the host therefore
  * recovers with whatever had not been removed yet. Owned by the host's home loop.
  */
 @LoopOwned
 public final class VirtualHostDeletion {
-    private static final int BATCH_SIZE = 64;
 
     private final VirtualHost host;
     private final Loop home;
@@ -42,10 +42,10 @@ public final class VirtualHostDeletion {
 
     private CompletableFuture<Void> removeAll() {
         TopologyWriter topology = host.topology();
-        return forEach(() -> host.table().queues(), proxy -> proxy.run(home, proxy.queue()::remove))
+        return LoopQueries.<Void>start(home, done -> host.forEachQueue(Queue::remove, () -> done.complete(null)))
                 .thenCompose(_ -> host.xa().clear())
                 .thenCompose(_ -> awaitDurable())
-                .thenCompose(_ -> BatchedLoopQuery.all(host.extensions().stream().map(HostExtension::delete)))
+                .thenCompose(_ -> LoopQueries.all(host.extensions().stream().map(HostExtension::delete)))
                 .thenCompose(_ -> awaitDurable())
                 .thenCompose(_ -> forEach(this::bindings, each -> topology.publishRemoval(host.table().unbind(each))))
                 .thenCompose(_ -> forEach(() -> host.table().exchanges(),
@@ -64,9 +64,9 @@ public final class VirtualHostDeletion {
         return forEach(home, items, action);
     }
 
-    /** Applies an action on a loop, to a batch of the items per iteration. May be called from any thread. */
+    /** Applies an action to the items in a job on a loop. May be called from any thread. */
     public static <T> CompletableFuture<?> forEach(Loop home, Supplier<Collection<T>> items, Consumer<T> action) {
-        return BatchedLoopQuery.queryAll(home, items, BATCH_SIZE, item -> {
+        return LoopQueries.queryAll(home, items, item -> {
             action.accept(item);
             return null;
         });
@@ -74,12 +74,12 @@ public final class VirtualHostDeletion {
 
     /** Follows the tasks that the home loop has sent to each loop, and their responses. */
     private CompletableFuture<Void> awaitDurable() {
-        return BatchedLoopQuery.all(host.storage().stream().map(storage -> awaitDurable(home, storage)));
+        return LoopQueries.all(host.storage().stream().map(storage -> awaitDurable(home, storage)));
     }
 
     /** Completes on {@code home} when the records that the other loop has appended are durable. */
     public static CompletableFuture<Void> awaitDurable(Loop home, LoopStorage storage) {
-        return BatchedLoopQuery.start(home, done -> home.send(storage.loop(), () -> storage.whenDurable(() -> {
+        return LoopQueries.start(home, done -> home.send(storage.loop(), () -> storage.whenDurable(() -> {
             if (storage.journal().state().isFinal()) {
                 done.completeExceptionally(new IllegalStateException(storage.journal().state().reason()));
             } else {

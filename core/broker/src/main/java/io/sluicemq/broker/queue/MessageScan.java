@@ -10,6 +10,7 @@ import io.sluicemq.api.message.ChunkedBody;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.message.MessageFilter;
 import io.sluicemq.base.LoopOwned;
+import io.sluicemq.base.TouchedEntries;
 import io.sluicemq.broker.queue.MessageLocator.Candidate;
 import io.sluicemq.broker.queue.MessageLocator.Location;
 import io.sluicemq.broker.queue.context.QueueJournal;
@@ -34,12 +35,6 @@ public final class MessageScan implements QueueJournal.MessageReadCallback {
     private static final int BATCH = 512;
     private static final int MAX_SLICE_EXAMINED = 16_384;
     private static final long MAX_SLICE_BYTES = 1 << 20;
-
-    /**
-     * The work of locating, testing and indexing a message, in the units of {@link MessageFilter#cost}, so that a slice
-     * of the scheduler covers at most 128. Scans are rare, so they often run before the JIT has compiled them.
-     */
-    private static final long MESSAGE_COST = 8192;
 
     /**
      * A selected message, with a reference to its body that the receiver must release.
@@ -109,7 +104,7 @@ public final class MessageScan implements QueueJournal.MessageReadCallback {
         matchedBytes = 0;
         examined = 0;
         unreadable = 0;
-        queue.loop().execute(() -> run(false));
+        queue.jobs().execute(this::run);
     }
 
     /** Returns the place of the message that the selection's condition is testing, or null if it is scheduled. */
@@ -117,19 +112,18 @@ public final class MessageScan implements QueueJournal.MessageReadCallback {
         return locator.placeOf(batch.element());
     }
 
-    /** @param paid whether the scheduler has charged the first message's cost */
-    private void run(boolean paid) {
+    private void run() {
         if (queue.isRemoved()) {
             reply(new BrokerError.NotFound(BrokerError.Kind.QUEUE, queue.name(), queue.account().virtualHost()));
         } else if (locator.isStale()) {
             reply(new BrokerError.InvalidArgument(BrokerError.Kind.QUEUE, queue.name(), queue.account().virtualHost(),
                     "after", "the cursor is malformed, or from before a restart; start at the first page"));
-        } else if (examineBatch(paid)) {
+        } else if (examineBatch()) {
             if (isSliceFull() || locator.hasEnded()) {
                 reply(null);
             } else {
                 locator.addNext(batch, BATCH);
-                queue.loop().execute(() -> run(false));
+                queue.jobs().execute(this::run);
             }
         }
     }
@@ -139,12 +133,11 @@ public final class MessageScan implements QueueJournal.MessageReadCallback {
     }
 
     /** Returns false if the scan continues in another task. */
-    private boolean examineBatch(boolean firstIsPaid) {
-        for (boolean paid = firstIsPaid; !batch.isEmpty() && !isSliceFull(); paid = false) {
+    private boolean examineBatch() {
+        while (!batch.isEmpty() && !isSliceFull()) {
             Candidate candidate = batch.element();
             Location now = candidate.locate();
-            boolean stillPaid = paid;
-            if (now == null && locator.load(candidate, loaded -> onIndexLoaded(loaded, stillPaid))) {
+            if (now == null && locator.load(candidate, this::onIndexLoaded)) {
                 return false;
             }
             if (now != null && selection.states().contains(now.state())
@@ -154,7 +147,7 @@ public final class MessageScan implements QueueJournal.MessageReadCallback {
                     read();
                     return false;
                 }
-                if (!pay(filter == null ? 0 : filter.cost(message), paid)) {
+                if (!mayExamine(filter == null ? 0 : filter.cost(message))) {
                     return false;
                 }
                 examine(candidate, now, message);
@@ -164,23 +157,24 @@ public final class MessageScan implements QueueJournal.MessageReadCallback {
         return true;
     }
 
-    private void onIndexLoaded(boolean loaded, boolean paid) {
+    private void onIndexLoaded(boolean loaded) {
         if (loaded) {
-            run(paid);
+            run();
         } else {
             reply(new BrokerError.Unavailable("the index of " + queue + " cannot be read; see the broker's log"));
         }
     }
 
-    private boolean pay(long cost, boolean paid) {
-        if (paid || queue.services().matching().tryCharge(cost + MESSAGE_COST)) {
+    private boolean mayExamine(long cost) {
+        if (queue.jobs().hasTimeToExamine(cost)) {
             return true;
         }
-        queue.services().matching().defer(cost + MESSAGE_COST, () -> run(true));
+        queue.jobs().execute(this::run);
         return false;
     }
 
     private void examine(Candidate candidate, Location now, Message message) {
+        TouchedEntries.add(TouchedEntries.PER_OBJECT); // it has been located, and is tested and indexed
         examined++;
         locator.onExamined(candidate, message);
         if (!selection.condition().test(message) || (filter != null && !filter.matches(queue.propertiesOf(message)))
@@ -233,7 +227,7 @@ public final class MessageScan implements QueueJournal.MessageReadCallback {
             unreadable++;
         }
         reading.clear();
-        queue.loop().execute(() -> run(false));
+        queue.jobs().execute(this::run);
     }
 
     private void reply(@Nullable BrokerError error) {

@@ -11,6 +11,7 @@ import io.sluicemq.api.topology.QueueKind;
 import io.sluicemq.api.topology.TopologyOperations.QueueLocks;
 import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
 import io.sluicemq.api.topology.TopologyOperations.QueueStatus;
+import io.sluicemq.base.Jobs;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.base.RateLimiter;
@@ -234,6 +235,10 @@ public final class Queue implements MessageContainer {
     @Override
     public String toString() {
         return parts.toString();
+    }
+
+    public Jobs jobs() {
+        return parts.jobs();
     }
 
     public long id() {

@@ -78,7 +78,7 @@ final class StoredMessageScan implements QueueJournal.MessageReadCallback {
             });
         }
         visits.add(this::visitUnacked);
-        queue.loop().execute(this::runBatch);
+        queue.jobs().execute(this::runBatch);
     }
 
     private void runBatch() {
@@ -103,7 +103,7 @@ final class StoredMessageScan implements QueueJournal.MessageReadCallback {
                 }
             });
         } else if (reads.isEmpty()) {
-            queue.loop().execute(this::runBatch);
+            queue.jobs().execute(this::runBatch);
         } else {
             queue.journal().read(reads.stream().mapToLong(Read::position).toArray(), reads.size(), batchBytes, this);
         }
@@ -264,6 +264,6 @@ final class StoredMessageScan implements QueueJournal.MessageReadCallback {
             Read unread = reads.removeLast();
             visits.addFirst(() -> unread.visit.accept(null));
         }
-        queue.loop().execute(this::runBatch);
+        queue.jobs().execute(this::runBatch);
     }
 }

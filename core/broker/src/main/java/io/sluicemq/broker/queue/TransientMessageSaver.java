@@ -50,7 +50,7 @@ final class TransientMessageSaver {
         if (result.isDone()) {
             return;
         }
-        PageOutBudget budget = new PageOutBudget();
+        PageOutBudget budget = new PageOutBudget(queue.jobs());
         boolean written = queue.isRemoved() || writeRecords(budget);
         // No event follows if the queue has used its share of the disk. Its paged messages need no further space.
         if (written || (budget.isJournalFull() && queue.facade().disk().isLimited())) {
@@ -59,7 +59,7 @@ final class TransientMessageSaver {
         } else if (budget.isJournalFull()) {
             queue.journal().whenWritable(this::step);
         } else {
-            queue.loop().execute(this::step);
+            queue.jobs().execute(this::step);
         }
     }
 

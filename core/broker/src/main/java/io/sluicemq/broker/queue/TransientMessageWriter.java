@@ -42,11 +42,11 @@ final class TransientMessageWriter {
         if (result.isDone()) {
             return;
         }
-        PageOutBudget budget = new PageOutBudget();
+        PageOutBudget budget = new PageOutBudget(queue.jobs());
         if (queue.isRemoved() || writeRecords(budget)) {
             finish(true);
         } else if (!budget.isJournalFull()) {
-            queue.loop().execute(this::step);
+            queue.jobs().execute(this::step);
         } else if (queue.facade().disk().isLimited()) {
             finish(false); // no event follows if the queue has used its share of the disk
         } else {

@@ -33,9 +33,9 @@ import io.sluicemq.base.resource.ApplicationName;
 import io.sluicemq.base.resource.Holder;
 import io.sluicemq.base.resource.Resource;
 import io.sluicemq.base.resource.Share;
-import io.sluicemq.broker.eventloop.BatchedLoopQuery;
 import io.sluicemq.broker.eventloop.CrossLoopCallback;
 import io.sluicemq.broker.eventloop.LoopContext;
+import io.sluicemq.broker.eventloop.LoopQueries;
 import io.sluicemq.broker.eventloop.QueueProxy;
 import io.sluicemq.broker.host.HostExtension;
 import io.sluicemq.broker.host.QueueOwner;
@@ -332,8 +332,8 @@ public final class ServerSession implements BrokerSession, QueueOwner, UnsentMes
     /** Applies permissions that have changed for this session alone. */
     void recheckAccess() {
         if (accessChanged() instanceof List<ConsumerProxy> all) {
-            BatchedLoopQuery.query(context.loop(), all, BatchedLoopQuery.CONSUMERS,
-                    consumer -> BatchedLoopQuery.guarded(context.loop(), consumer::accessChanged));
+            LoopQueries.query(context.loop(), all,
+                    consumer -> LoopQueries.guarded(context.loop(), consumer::accessChanged));
         }
     }
 

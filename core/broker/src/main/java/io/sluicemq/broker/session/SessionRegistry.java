@@ -16,9 +16,9 @@ import io.sluicemq.base.LoopOwned;
 import io.sluicemq.base.Quota;
 import io.sluicemq.base.resource.Holder;
 import io.sluicemq.base.resource.Resource;
-import io.sluicemq.broker.eventloop.BatchedLoopQuery;
 import io.sluicemq.broker.eventloop.CrossLoopCallback;
 import io.sluicemq.broker.eventloop.LoopContext;
+import io.sluicemq.broker.eventloop.LoopQueries;
 import io.sluicemq.broker.eventloop.QueueProxy;
 import io.sluicemq.broker.flow.credit.CreditRegistry;
 import io.sluicemq.broker.flow.publish.SessionFlow;
@@ -229,11 +229,11 @@ public final class SessionRegistry {
     /** Rechecks the permissions of all sessions and then their consumers. May be called from any thread. */
     public CompletableFuture<?> accessChanged() {
         Loop loop = context.loop();
-        return BatchedLoopQuery.queryAll(loop, () -> sessions, BatchedLoopQuery.CONNECTIONS,
-                session -> BatchedLoopQuery.guarded(loop, session::accessChanged))
-                .thenCompose(consumers -> BatchedLoopQuery.query(
-                        loop, consumers.stream().flatMap(List::stream).toList(), BatchedLoopQuery.CONSUMERS,
-                        consumer -> BatchedLoopQuery.guarded(loop, consumer::accessChanged)));
+        return LoopQueries.queryAll(loop, () -> sessions,
+                session -> LoopQueries.guarded(loop, session::accessChanged))
+                .thenCompose(consumers -> LoopQueries.query(
+                        loop, consumers.stream().flatMap(List::stream).toList(),
+                        consumer -> LoopQueries.guarded(loop, consumer::accessChanged)));
     }
 
     /** Asks the named connection to close; returns false if it is not on this loop. */

@@ -2,9 +2,9 @@ package io.sluicemq.broker.transaction;
 
 import io.sluicemq.api.message.DuplicateId;
 import io.sluicemq.base.LoopOwned;
+import io.sluicemq.broker.eventloop.AtomicJob;
 import io.sluicemq.broker.eventloop.LoopStorage;
 import io.sluicemq.broker.eventloop.QueueProxy;
-import io.sluicemq.broker.eventloop.SlicedTask;
 import io.sluicemq.broker.observe.metrics.LoopCounters;
 import io.sluicemq.broker.queue.Queue;
 import io.sluicemq.broker.queue.entry.CommittedMessage;
@@ -48,7 +48,7 @@ public final class AdmittedTransaction {
     }
 
     /** Adds the work that is due once the queues have their batches. */
-    public SlicedTask onHeld(SlicedTask task) {
+    public AtomicJob onHeld(AtomicJob task) {
         return task.forEach(publishes, publish -> publish.onEnqueued(storage));
     }
 
@@ -65,7 +65,7 @@ public final class AdmittedTransaction {
     }
 
     /** The task must finish before the deliveries are settled and the queues apply the outcome. */
-    public void complete(boolean commit, SlicedTask task) {
+    public void complete(boolean commit, AtomicJob task) {
         buffer.onCommitted(); // the queues own the records in either case
         if (commit) {
             request.transferCapacity(storage.loop());

@@ -4,11 +4,10 @@ import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.Completion;
 import io.sluicemq.api.consumer.Delivery;
 import io.sluicemq.base.LoopOwned;
+import io.sluicemq.broker.eventloop.AtomicJob;
 import io.sluicemq.broker.eventloop.LoopStorage;
-import io.sluicemq.broker.eventloop.LoopTasks;
 import io.sluicemq.broker.eventloop.QueueProxy;
 import io.sluicemq.broker.eventloop.RoutingResult;
-import io.sluicemq.broker.eventloop.SlicedTask;
 import io.sluicemq.broker.flow.duplicate.TransactionIds;
 import io.sluicemq.broker.journal.BrokerJournal;
 import io.sluicemq.broker.journal.CommitRecord;
@@ -36,7 +35,6 @@ final class CommitTask implements Runnable {
 
     private final CommitRequest request;
     private final LocalTransaction.Owner session;
-    private final LoopTasks tasks;
     private final LoopStorage storage;
     private final LoopMemoryTracker memory;
     private final LoopCounters counters;
@@ -60,7 +58,6 @@ final class CommitTask implements Runnable {
     CommitTask(CommitRequest request) {
         this.request = request;
         this.session = request.transaction().session();
-        this.tasks = request.transaction().here().tasks();
         this.storage = request.transaction().here().storage();
         this.memory = request.transaction().here().memory();
         this.counters = request.transaction().here().counters();
@@ -71,7 +68,7 @@ final class CommitTask implements Runnable {
         this.done = new Completion(storage.loop()) {
             @Override
             protected void complete(@Nullable BrokerError rejection) {
-                new SlicedTask(tasks).forEach(all, publish -> publish.onEnqueued(storage))
+                session.transactions().newJob().forEach(all, publish -> publish.onEnqueued(storage))
                         .then(() -> {
                             ids.release(true);
                             request.buffer().releaseReplies(true);
@@ -84,7 +81,7 @@ final class CommitTask implements Runnable {
 
     void start() {
         recordMillis = storage.loop().currentTimeMillis();
-        SlicedTask task = session.transactions().commits().forEach(all, this::claim);
+        AtomicJob task = session.transactions().commits().forEach(all, this::claim);
         task.repeat(() -> !rejected && !storage.journalBackpressure().hasWaitingWrites() && appendNext());
         if (onAdmitted == null) {
             acks.forEach(each -> task.forEach(each.deliveries(), delivery -> addToRecord(delivery, each.outcome())));
@@ -216,9 +213,9 @@ final class CommitTask implements Runnable {
     }
 
     private void apply() {
-        SlicedTask task = session.transactions().commits();
+        AtomicJob task = session.transactions().commits();
         // Messages that wait for their slice still count as the transaction's memory.
-        boolean waits = task.hasSteps() || request.buffer().queueEntries() > SlicedTask.SLICE;
+        boolean waits = task.hasSteps() || request.buffer().queueEntries() > AtomicJob.MAX_IN_FLIGHT;
         if (waits) {
             request.buffer().onAbort(null);
         } else {
@@ -231,11 +228,11 @@ final class CommitTask implements Runnable {
             QueueProxy proxy = request.targets()[i];
             boolean reserved = request.isReserved(i);
             List<CommittedMessage> messages = request.messagesFor(proxy);
-            task.add(SlicedTask.ranges(
+            task.add(AtomicJob.ranges(
                     messages.size(), (from, to) -> enqueue(proxy, messages.subList(from, to), reserved)));
         }
         request.tapBatches().forEach((tap, records) -> task.add(
-                SlicedTask.ranges(records.size(), (from, to) -> enqueue(tap, records.subList(from, to), false))));
+                AtomicJob.ranges(records.size(), (from, to) -> enqueue(tap, records.subList(from, to), false))));
         for (PendingSettlement settlement : acks) {
             task.forEach(settlement.deliveries(), delivery -> settle(delivery, settlement.outcome()));
         }

@@ -17,8 +17,8 @@ import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.base.resource.Holder;
 import io.sluicemq.base.resource.Share;
+import io.sluicemq.broker.eventloop.AtomicJob;
 import io.sluicemq.broker.eventloop.LoopContext;
-import io.sluicemq.broker.eventloop.SlicedTask;
 import io.sluicemq.broker.queue.PreparedMessages;
 import io.sluicemq.broker.queue.Queue;
 import io.sluicemq.broker.queue.entry.QueueEntry;
@@ -443,10 +443,10 @@ public final class ServerXaSession implements XaSession {
             long sends = batches.entrySet().stream()
                     .filter(each -> each.getKey().kind().visibility() != QueueKind.Visibility.HIDDEN)
                     .mapToLong(each -> each.getValue().messages().size()).sum();
-            Function<Queue, SlicedTask.Step> hold = queue -> {
+            Function<Queue, AtomicJob.Step> hold = queue -> {
                 AdmittedTransaction.Batch batch = requireNonNull(batches.get(queue));
                 List<QueueEntry> acknowledged = entries.getOrDefault(queue, List.of());
-                return SlicedTask.ranges(Math.max(batch.messages().size(), acknowledged.size()),
+                return AtomicJob.ranges(Math.max(batch.messages().size(), acknowledged.size()),
                         (from, to) -> queue.prepared().hold(branch, PreparedMessages.slice(batch.messages(), from, to),
                                 batch.reserved(), PreparedMessages.slice(acknowledged, from, to)));
             };
@@ -454,7 +454,7 @@ public final class ServerXaSession implements XaSession {
                     new Holdings(batches.keySet(), sends, deliveries.size(), result.memoryBytes(),
                             result.directReplies());
             registry.onQueues(loop(), batches.keySet(), hold,
-                    () -> result.onHeld(new SlicedTask(here.tasks())).then(() -> held.accept(holdings)).start());
+                    () -> result.onHeld(owner.transactions().newJob()).then(() -> held.accept(holdings)).start());
         }
 
         /** Fails a prepare that waits for capacity. */
@@ -463,8 +463,8 @@ public final class ServerXaSession implements XaSession {
         }
 
         /** Releases or transfers the capacity. The caller starts the task, which on commit settles the deliveries. */
-        SlicedTask complete(boolean commit) {
-            SlicedTask task = new SlicedTask(here.tasks());
+        AtomicJob complete(boolean commit) {
+            AtomicJob task = owner.transactions().newJob();
             open = false;
             completed = true;
             adjustMemory(-workBytes - closedSessionBytes);
@@ -486,9 +486,9 @@ public final class ServerXaSession implements XaSession {
         }
 
         /** Returns a task to start after a rollback, once the queues no longer hold the messages for this branch. */
-        SlicedTask returnDeliveries() {
+        AtomicJob returnDeliveries() {
             ArrayDeque<Delivery> requeued = new ArrayDeque<>();
-            SlicedTask task = new SlicedTask(here.tasks());
+            AtomicJob task = owner.transactions().newJob();
             task.forEach(List.copyOf(undoAcknowledgements), undo -> requeued.addAll(undo.apply(prepared)));
             undoAcknowledgements.clear();
             return task.repeat(() -> {

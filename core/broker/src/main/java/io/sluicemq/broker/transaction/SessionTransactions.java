@@ -3,8 +3,8 @@ package io.sluicemq.broker.transaction;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.base.resource.Holder;
 import io.sluicemq.base.resource.Resource;
+import io.sluicemq.broker.eventloop.AtomicJob;
 import io.sluicemq.broker.eventloop.LoopTasks;
-import io.sluicemq.broker.eventloop.SlicedTask;
 import io.sluicemq.broker.flow.publish.SessionFlow;
 import io.sluicemq.broker.resource.disk.ConnectionDiskState;
 import io.sluicemq.broker.resource.memory.LoopMemoryTracker;
@@ -23,7 +23,7 @@ public final class SessionTransactions implements SessionFlow.Transactions {
     private final Holder holder;
     private final Runnable onWithinShare;
     private final Set<TransactionBuffer> buffers = new LinkedHashSet<>(0);
-    private @Nullable SlicedTask commits;
+    private @Nullable AtomicJob commits;
     private long memoryBytes;
     private long largeMemoryBytes;
 
@@ -41,10 +41,18 @@ public final class SessionTransactions implements SessionFlow.Transactions {
         return disk;
     }
 
-    /** Returns the task that applies the session's commits in order. */
-    SlicedTask commits() {
+    Holder holder() {
+        return holder;
+    }
+
+    AtomicJob newJob() {
+        return new AtomicJob(tasks, holder);
+    }
+
+    /** Returns the job that applies the session's commits in order. */
+    AtomicJob commits() {
         if (commits == null) {
-            commits = new SlicedTask(tasks);
+            commits = newJob();
         }
         return commits;
     }

@@ -11,10 +11,10 @@ import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.base.resource.Resource;
 import io.sluicemq.base.resource.Share;
+import io.sluicemq.broker.eventloop.AtomicJob;
 import io.sluicemq.broker.eventloop.LoopStorage;
 import io.sluicemq.broker.eventloop.LoopTasks;
 import io.sluicemq.broker.eventloop.QueueProxy;
-import io.sluicemq.broker.eventloop.SlicedTask;
 import io.sluicemq.broker.flow.AdmissionController;
 import io.sluicemq.broker.observe.metrics.LoopMetrics;
 import io.sluicemq.broker.resource.memory.LoopMemoryTracker;
@@ -400,7 +400,7 @@ final class TransactionBuffer {
         releaseBodies();
         addPagedBytes(-pagedBytes);
         Iterator<PendingPublish> remaining = discarded.iterator();
-        new SlicedTask(tasks).add(max -> {
+        new AtomicJob(tasks, session.transactions().holder()).add(max -> {
             int count = 0;
             while (count < max && remaining.hasNext()) {
                 PendingPublish publish = remaining.next();

@@ -15,8 +15,8 @@ import io.sluicemq.base.LogEvent;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.base.OneShotTimer;
 import io.sluicemq.base.resource.Holder;
+import io.sluicemq.broker.eventloop.AtomicJob;
 import io.sluicemq.broker.eventloop.LoopStorage;
-import io.sluicemq.broker.eventloop.SlicedTask;
 import io.sluicemq.broker.journal.XaRecord;
 import io.sluicemq.broker.journal.XaRecord.State;
 import io.sluicemq.broker.observe.metrics.LoopMetrics;
@@ -388,7 +388,7 @@ final class XaBranch {
     }
 
     /** Runs a task on each participant's loop, and {@code done} once its settlements have reached the queues. */
-    private void onParticipants(Function<XaParticipant, SlicedTask> action, Runnable done) {
+    private void onParticipants(Function<XaParticipant, AtomicJob> action, Runnable done) {
         List<Queue> affected = acknowledgements == 0 ? List.of() : List.copyOf(queues);
         Completion all = Completion.of(storage.loop(), _ -> done.run());
         for (XaParticipant each : participants.keySet()) {

@@ -17,10 +17,10 @@ import io.sluicemq.base.resource.Holder;
 import io.sluicemq.base.resource.Resource;
 import io.sluicemq.base.resource.ResourceLedger;
 import io.sluicemq.base.resource.Share;
-import io.sluicemq.broker.eventloop.BatchedLoopQuery;
+import io.sluicemq.broker.eventloop.AtomicJob;
 import io.sluicemq.broker.eventloop.LoopContext;
+import io.sluicemq.broker.eventloop.LoopQueries;
 import io.sluicemq.broker.eventloop.QueueProxy;
-import io.sluicemq.broker.eventloop.SlicedTask;
 import io.sluicemq.broker.journal.XaRecord;
 import io.sluicemq.broker.queue.Queue;
 import io.sluicemq.broker.recovery.JournalReplayer;
@@ -48,7 +48,6 @@ import org.jspecify.annotations.Nullable;
 @LoopOwned
 public final class XaBranchRegistry implements MemoryHolderTracker.Source {
 
-    private static final int VIEWS_PER_ITERATION = 256;
     /** The records of a branch and of its requests, without the names and the messages. */
     private static final int BRANCH_RECORD_BYTES = 256;
 
@@ -223,7 +222,7 @@ public final class XaBranchRegistry implements MemoryHolderTracker.Source {
     // ---- queues
 
     /** Runs a step on each queue's loop, then {@code done} on the calling loop once their records are appended. */
-    void onQueues(Loop here, Collection<Queue> queues, Function<Queue, SlicedTask.Step> step, Runnable done) {
+    void onQueues(Loop here, Collection<Queue> queues, Function<Queue, AtomicJob.Step> step, Runnable done) {
         Completion all = Completion.of(here, _ -> done.run());
         Map<Integer, List<Queue>> byLoop = new TreeMap<>();
         queues.forEach(queue -> byLoop.computeIfAbsent(queue.loop().index(), _ -> new ArrayList<>()).add(queue));
@@ -231,7 +230,8 @@ public final class XaBranchRegistry implements MemoryHolderTracker.Source {
             LoopContext there = contexts[index];
             all.addPending();
             here.send(there.loop(), () -> {
-                SlicedTask task = new SlicedTask(there.tasks());
+                AtomicJob task =
+                        new AtomicJob(there.tasks(), local.getFirst().holder().enclosing(Holder.Kind.VIRTUAL_HOST));
                 local.forEach(queue -> task.add(step.apply(queue)));
                 task.then(() -> there.storage().whenAppended(() -> all.succeed(there.loop()))).start();
             });
@@ -284,11 +284,11 @@ public final class XaBranchRegistry implements MemoryHolderTracker.Source {
     // ---- operators
 
     public CompletableFuture<List<XaBranchView>> views() {
-        return BatchedLoopQuery.queryAll(home.loop(), branches::values, VIEWS_PER_ITERATION, XaBranch::view);
+        return LoopQueries.queryAll(home.loop(), branches::values, XaBranch::view);
     }
 
     public CompletableFuture<XaResult> resolve(XaId xid, XaBranchView.Action action) {
-        return BatchedLoopQuery.start(home.loop(), result -> {
+        return LoopQueries.start(home.loop(), result -> {
             if (action == XaBranchView.Action.ROLLBACK && branches.get(xid) instanceof XaBranch branch) {
                 branch.abort(Code.XA_RBROLLBACK, "an operator requested it");
             }
@@ -304,11 +304,11 @@ public final class XaBranchRegistry implements MemoryHolderTracker.Source {
 
     /** Rolls back and forgets the branches of a deleted virtual host. */
     public CompletableFuture<Void> clear() {
-        return BatchedLoopQuery.query(home.loop(), () -> {
+        return LoopQueries.query(home.loop(), () -> {
             deleted = true;
             return List.copyOf(branches.keySet());
         })
-                .thenCompose(all -> BatchedLoopQuery.all(all.stream()
+                .thenCompose(all -> LoopQueries.all(all.stream()
                         .map(xid -> resolve(xid, XaBranchView.Action.ROLLBACK)
                                 .thenCompose(_ -> resolve(xid, XaBranchView.Action.FORGET)))));
     }

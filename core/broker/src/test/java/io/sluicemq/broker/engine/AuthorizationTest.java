@@ -378,7 +378,7 @@ class AuthorizationTest {
     void shouldRecheckAllSessionsInBatches() {
         client.mayBeClosed = true;
         List<TestClient> clients = new ArrayList<>();
-        for (int i = 0; i < 100; i++) {
+        for (int i = 0; i < 1000; i++) {
             TestClient each = broker.connect(0, new UserPrincipal("ann", false, access));
             each.mayBeClosed = i != 3;
             clients.add(each);
@@ -386,8 +386,8 @@ class AuthorizationTest {
         access.publish(UserAccess.NONE);
         broker.loops.expectFailures(1);
         LongSupplier closed = () -> clients.stream().filter(each -> each.closedFor != null).count();
-        assertThat(mostInOneTurn(broker.engine.accessChanged(), closed)).isBetween(1L, 16L);
-        assertThat(closed.getAsLong()).isEqualTo(99);
+        assertThat(mostInOneTurn(broker.engine.accessChanged(), closed)).isBetween(1L, 256L);
+        assertThat(closed.getAsLong()).isEqualTo(999);
         assertThat(client.closedFor).isNotNull();
         broker.settle();
     }

@@ -137,7 +137,6 @@ class MessageAdminTest {
         assertThat(broker.counters().get(Counter.UNROUTED)).isZero();
     }
 
-    /** An iteration can include the end of one slice of the scheduler and all of the next. */
     @Test
     void shouldExamineFewMessagesInOneLoopIteration() {
         use(JournaledTestBroker.fresh(2));

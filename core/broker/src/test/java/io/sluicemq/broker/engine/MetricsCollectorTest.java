@@ -9,7 +9,6 @@ import io.sluicemq.api.admin.Counter;
 import io.sluicemq.api.admin.MetricsSnapshot;
 import io.sluicemq.api.admin.MetricsSnapshot.AddressMetrics;
 import io.sluicemq.broker.engine.TestBroker.TestClient;
-import io.sluicemq.broker.eventloop.BatchedLoopQuery;
 import io.sluicemq.broker.settings.AddressFullPolicy;
 import io.sluicemq.broker.settings.AddressRule;
 import io.sluicemq.broker.settings.AddressSettings;
@@ -49,7 +48,7 @@ class MetricsCollectorTest {
     void shouldLimitQueuesSampledPerIteration() {
         broker = new TestBroker(1);
         TestClient client = broker.connect(0);
-        int queues = 4 * BatchedLoopQuery.QUEUES + 1;
+        int queues = 4 * 256 + 1;
         for (int i = 0; i < queues; i++) {
             client.declares("q" + i, Map.of());
         }

@@ -17,7 +17,7 @@ import io.sluicemq.broker.engine.JournaledTestBroker.Setup;
 import io.sluicemq.broker.engine.TestBroker.RecordingCallback;
 import io.sluicemq.broker.engine.TestBroker.TestClient;
 import io.sluicemq.broker.engine.TestBroker.TestConsumer;
-import io.sluicemq.broker.eventloop.SlicedTask;
+import io.sluicemq.broker.eventloop.AtomicJob;
 import java.nio.charset.StandardCharsets;
 import java.util.List;
 import java.util.Map;
@@ -36,7 +36,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 @Tag("full")
 class SlicedWorkTest {
 
-    private static final int COUNT = 5 * SlicedTask.SLICE;
+    private static final int COUNT = 5 * AtomicJob.MAX_IN_FLIGHT;
     private static final int LAST_VALUE_KEY_BYTES = 128;
     private static final XaId XID = XaId.parse("1-aa-01");
 
@@ -63,7 +63,7 @@ class SlicedWorkTest {
         broker.schedule = new SplittableRandom(1);
         long start = value.getAsLong();
         for (long before = start; broker.stepRandomly(); before = value.getAsLong()) {
-            assertThat(Math.abs(value.getAsLong() - before)).isLessThanOrEqualTo(2L * SlicedTask.SLICE);
+            assertThat(Math.abs(value.getAsLong() - before)).isLessThanOrEqualTo(2L * AtomicJob.MAX_IN_FLIGHT);
         }
         assertThat(value.getAsLong() - start).isEqualTo(total);
     }

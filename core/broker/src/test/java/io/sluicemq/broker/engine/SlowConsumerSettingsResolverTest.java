@@ -76,18 +76,18 @@ class SlowConsumerSettingsResolverTest {
         at.client.declares("q", Map.of());
         at.closingConsumer(at.client, "q", 5);
         assertThat(
-                at.broker.engine.context(0).tasks().periodicTasks().size()
-                        + at.broker.engine.context(1).tasks().periodicTasks().size())
+                at.broker.engine.context(0).tasks().periodicChecks().size()
+                        + at.broker.engine.context(1).tasks().periodicChecks().size())
                 .isZero();
         at.client.declares("other", Map.of());
         assertThat(
-                at.broker.engine.context(0).tasks().periodicTasks().size()
-                        + at.broker.engine.context(1).tasks().periodicTasks().size())
+                at.broker.engine.context(0).tasks().periodicChecks().size()
+                        + at.broker.engine.context(1).tasks().periodicChecks().size())
                 .isEqualTo(1);
         at.client.<Long>asks(reply -> at.client.client.topology().deleteQueue("other", false, false, reply)).result();
         assertThat(
-                at.broker.engine.context(0).tasks().periodicTasks().size()
-                        + at.broker.engine.context(1).tasks().periodicTasks().size())
+                at.broker.engine.context(0).tasks().periodicChecks().size()
+                        + at.broker.engine.context(1).tasks().periodicChecks().size())
                 .isZero();
     }
 

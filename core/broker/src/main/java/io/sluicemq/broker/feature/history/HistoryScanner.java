@@ -8,8 +8,8 @@ import io.sluicemq.api.admin.MessageSelection;
 import io.sluicemq.api.admin.OperationRejectedException;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.message.MessageFilter;
+import io.sluicemq.base.Jobs;
 import io.sluicemq.base.LoopOwned;
-import io.sluicemq.base.WorkScheduler;
 import io.sluicemq.base.resource.Resource;
 import io.sluicemq.base.resource.Share;
 import io.sluicemq.broker.admin.AdminActions;
@@ -41,9 +41,6 @@ final class HistoryScanner {
     /** The memory that a search may use without a charge, so that full search indexes do not prevent it. */
     private static final long FREE_BYTES = 256 << 10;
 
-    /** The work of visiting an event, in the units of {@link MessageFilter#cost}. */
-    static final long EVENT_COST = 32;
-
     private static final int SECTION_BYTES = 192;
 
     /** Messages whose numbers differ only in this many low bits share a bit of a section's summary. */
@@ -68,7 +65,6 @@ final class HistoryScanner {
     private final LongSupplier memoryBytes;
     private final List<Section> sections = new ArrayList<>();
     private long chargedBytes;
-    private long unpaidWork;
 
     /**
      * @param memoryBytes returns the size of the search's state, which is charged after each slice
@@ -127,11 +123,6 @@ final class HistoryScanner {
 
     void report(MessageHistory history, String reason) {
         incomplete.add("history '" + history.settings().pattern() + "': " + reason);
-    }
-
-    /** Adds to the work of the current event, so that an expensive search yields the loop more often. */
-    void addWork(long cost) {
-        unpaidWork += cost;
     }
 
     private static long summaryOf(long number) {
@@ -201,7 +192,7 @@ final class HistoryScanner {
         private final Iterator<Match> blocks;
         private final Consumer<EventBlockReader> visitor;
         private final LongConsumer then;
-        private final WorkScheduler scheduler = session.context().tasks().matching();
+        private final Jobs jobs = session.loop().jobs(session.holder());
         private @Nullable EventBlockReader events;
         private long summary;
 
@@ -230,14 +221,9 @@ final class HistoryScanner {
             while (event.next()) {
                 summary |= summaryOf(event.number());
                 visitor.accept(event);
-                unpaidWork += EVENT_COST;
-                if (unpaidWork >= MessageFilter.INLINE_COST) {
-                    long cost = unpaidWork;
-                    unpaidWork = 0;
-                    if (!scheduler.tryCharge(cost)) {
-                        scheduler.defer(cost, () -> action.guarded(this::run));
-                        return false;
-                    }
+                if (!jobs.hasTime()) {
+                    jobs.execute(() -> action.guarded(this::run));
+                    return false;
                 }
             }
             return true;

@@ -11,7 +11,7 @@ import io.sluicemq.base.LogEvent;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.base.SnapshotRef;
-import io.sluicemq.broker.eventloop.BatchedLoopQuery;
+import io.sluicemq.broker.eventloop.LoopQueries;
 import io.sluicemq.broker.eventloop.PublishObserver;
 import io.sluicemq.broker.eventloop.QueueProxy;
 import io.sluicemq.broker.host.BrokerQueueOwner;
@@ -184,7 +184,7 @@ public final class HistoryStreams implements HostExtension, TopologyListener {
         CompletableFuture<Boolean> all = CompletableFuture.completedFuture(true);
         for (Loop loop : host.home().tasks().loops()) {
             CompletableFuture<Boolean> own =
-                    BatchedLoopQuery.start(loop, done -> recorders.get(loop.index()).flushAll(done::complete));
+                    LoopQueries.start(loop, done -> recorders.get(loop.index()).flushAll(done::complete));
             all = all.thenCombine(own, Boolean::logicalAnd);
         }
         return all;
@@ -196,7 +196,7 @@ public final class HistoryStreams implements HostExtension, TopologyListener {
         if (catalog().all().isEmpty()) {
             return CompletableFuture.completedFuture(true);
         }
-        return flush().thenCompose(complete -> BatchedLoopQuery.query(host.home().loop(), () -> {
+        return flush().thenCompose(complete -> LoopQueries.query(host.home().loop(), () -> {
             if (complete && recovered.isEmpty()) {
                 stopped = true;
                 catalog().all().forEach(each -> recorder().mark(each, HistoryEventKind.STOPPED));

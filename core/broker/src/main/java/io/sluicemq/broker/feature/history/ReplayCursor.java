@@ -36,7 +36,7 @@ final class ReplayCursor {
         this.restores = restores;
         this.queue = queue;
         this.query = query;
-        this.selection = new ReplaySelection(queue, query, action.session().authorizer(), _ -> {});
+        this.selection = new ReplaySelection(queue, query, action.session().authorizer());
         this.scanner = new HistoryScanner(action, query, () -> named.memoryBytes() + selection.memoryBytes()
                 + (messages == null ? 0 : messages.memoryBytes()));
         this.remaining = scanner.histories().iterator();
@@ -75,7 +75,7 @@ final class ReplayCursor {
     }
 
     private void select(MessageHistory history, Runnable then) {
-        selection = new ReplaySelection(queue, query, scanner.access(), scanner::addWork);
+        selection = new ReplaySelection(queue, query, scanner.access());
         scanner.forEachEvent(history, event -> {
             if (query.ids().isEmpty() || event.number() == 0 || named.contains(event.number())) {
                 selection.accept(event);

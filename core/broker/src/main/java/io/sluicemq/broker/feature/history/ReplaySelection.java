@@ -11,7 +11,6 @@ import java.util.HashMap;
 import java.util.Map;
 import java.util.Set;
 import java.util.function.Consumer;
-import java.util.function.LongConsumer;
 import java.util.stream.Stream;
 
 /** Finds the messages of one queue that a replay selects, by following the queue's events in one history. */
@@ -22,7 +21,6 @@ final class ReplaySelection {
     private final String queue;
     private final HistoryQuery query;
     private final Authorizer access;
-    private final LongConsumer work;
     private final MessageNumberSet selected = new MessageNumberSet();
 
     /** The selected messages that have a saved copy, by its tag. The others have only the record of their send. */
@@ -47,9 +45,7 @@ final class ReplaySelection {
     private long cleared;
     private long clearedAndKnown;
 
-    /** @param work receives the cost of the steps that do not take constant time */
-    ReplaySelection(String queue, HistoryQuery query, Authorizer access, LongConsumer work) {
-        this.work = work;
+    ReplaySelection(String queue, HistoryQuery query, Authorizer access) {
         this.queue = queue;
         this.query = query;
         this.access = access;
@@ -72,7 +68,6 @@ final class ReplaySelection {
     }
 
     private void onInterrupted() {
-        work.accept(ready.memoryBytes());
         uncertain.addAll(ready);
     }
 
@@ -166,7 +161,6 @@ final class ReplaySelection {
         } else if (query.reason().isEmpty()) {
             saving.forEach((tag, saved) -> {
                 saved.retainAll(selected);
-                work.accept(saved.memoryBytes() * copies.size());
                 forgetCopies(each -> each.removeAll(saved));
                 copiesWith(tag).addAll(saved);
             });
@@ -182,7 +176,6 @@ final class ReplaySelection {
     }
 
     private void forgetCopies(Consumer<MessageNumberSet> removal) {
-        work.accept(HistoryScanner.EVENT_COST * copies.size());
         copies.values().removeIf(each -> {
             removal.accept(each);
             return each.isEmpty();

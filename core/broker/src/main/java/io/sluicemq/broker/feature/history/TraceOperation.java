@@ -26,8 +26,6 @@ import org.jspecify.annotations.Nullable;
  */
 @LoopOwned
 public final class TraceOperation {
-    /** The work of decoding a header or checking a permission, in the units of {@link MessageFilter#cost}. */
-    private static final long SEND_COST = 256;
 
     private final AdminActions.AdminAction<MessageTrace.Result> action;
     private final HistoryQuery query;
@@ -130,7 +128,6 @@ public final class TraceOperation {
 
     private boolean satisfies(EventBlockReader send, MessageFilter selector) {
         if (send.message(formats) instanceof Message message) {
-            scanner.addWork(SEND_COST + selector.cost(message));
             return selector.matches(message);
         }
         lacksHeaders = lacksHeaders || isVisible(send);
@@ -138,7 +135,6 @@ public final class TraceOperation {
     }
 
     private boolean isVisible(EventBlockReader send) {
-        scanner.addWork(SEND_COST);
         return send.isVisible(scanner.access());
     }
 
@@ -146,10 +142,8 @@ public final class TraceOperation {
         numbers.forEach(number -> timelines.put(number, new MessageTimeline(scanner.access())));
         scanner.revisit(history, numbers, event -> {
             if (event.kind() == HistoryEventKind.CLEARED || event.kind() == HistoryEventKind.RESTARTED) {
-                scanner.addWork(HistoryScanner.EVENT_COST * timelines.size());
                 timelines.values().forEach(each -> each.accept(event));
             } else if (timelines.get(event.number()) instanceof MessageTimeline timeline) {
-                scanner.addWork(SEND_COST);
                 timeline.accept(event);
             }
         }, () -> {

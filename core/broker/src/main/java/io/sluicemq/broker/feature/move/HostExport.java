@@ -2,7 +2,7 @@ package io.sluicemq.broker.feature.move;
 
 import io.sluicemq.api.placement.VirtualHostStore;
 import io.sluicemq.broker.checkpoint.CheckpointChunks;
-import io.sluicemq.broker.eventloop.BatchedLoopQuery;
+import io.sluicemq.broker.eventloop.LoopQueries;
 import io.sluicemq.broker.eventloop.LoopStorage;
 import io.sluicemq.broker.feature.move.HostSnapshot.Purpose;
 import io.sluicemq.broker.host.VirtualHost;
@@ -45,8 +45,6 @@ final class HostExport implements VirtualHostStore.Export {
     /** The export fails after this many consecutive passes that are not a tenth smaller than all earlier ones. */
     private static final int MAX_PASSES_WITHOUT_PROGRESS = 5;
     private static final long WRITE_TRANSIENT_NANOS = TimeUnit.SECONDS.toNanos(5);
-    /** One task writes a page-out budget for each of these queues. */
-    private static final int QUEUES_PER_WRITE = 16;
 
     private final VirtualHost host;
     private final Journal journal;
@@ -108,7 +106,7 @@ final class HostExport implements VirtualHostStore.Export {
                         .thenCompose(_ -> takeConsistentSnapshot())
                 : writeTransient().thenCompose(_ -> HostSnapshot.take(host, Purpose.POSITIONS));
         CompletableFuture<byte[]> waiting = request;
-        var _ = taken.thenCompose(contents -> BatchedLoopQuery.query(storage.loop(), () -> {
+        var _ = taken.thenCompose(contents -> LoopQueries.query(storage.loop(), () -> {
             onSnapshot(contents);
             fill();
             return contents;
@@ -121,12 +119,12 @@ final class HostExport implements VirtualHostStore.Export {
     /** Gives the transient messages records, so that they are copied like the others. */
     private CompletableFuture<?> writeTransient() {
         Set<Long> nonDurable = HostSnapshot.movableNonDurableQueues(host).boxed().collect(Collectors.toSet());
-        return BatchedLoopQuery.concat(host.contexts(),
-                context -> BatchedLoopQuery.queryAll(context.loop(), () -> host.queuesOn(context.loop()),
-                        QUEUES_PER_WRITE, queue -> queue.isJournaled() || nonDurable.contains(queue.id())
+        return LoopQueries.concat(host.contexts(),
+                context -> LoopQueries.queryAll(context.loop(), () -> host.queuesOn(context.loop()),
+                        queue -> queue.isJournaled() || nonDurable.contains(queue.id())
                                 ? queue.persistence().writeTransient(context.loop().nanoTime() + WRITE_TRANSIENT_NANOS)
                                 : null))
-                .thenCompose(writes -> BatchedLoopQuery.all(writes.stream())
+                .thenCompose(writes -> LoopQueries.all(writes.stream())
                         .thenRun(() -> hasUnwrittenMessages = !writes.stream().allMatch(CompletableFuture::resultNow)));
     }
 
@@ -148,9 +146,9 @@ final class HostExport implements VirtualHostStore.Export {
     }
 
     private CompletableFuture<?> barrier() {
-        return BatchedLoopQuery.concat(host.contexts(), context -> BatchedLoopQuery.<List<Object>>start(context.loop(),
+        return LoopQueries.concat(host.contexts(), context -> LoopQueries.<List<Object>>start(context.loop(),
                 done -> context.storage().journalBackpressure().afterWaitingWrites(
-                        () -> context.tasks().afterSlicedTasks(() -> context.storage().whenDurable(
+                        () -> context.tasks().afterAtomicJobs(() -> context.storage().whenDurable(
                                 () -> context.tasks().afterAllLoops(() -> done.complete(List.of())))))));
     }
 
@@ -213,7 +211,7 @@ final class HostExport implements VirtualHostStore.Export {
 
     @Override
     public CompletableFuture<byte[]> next() {
-        return BatchedLoopQuery.start(storage.loop(), result -> {
+        return LoopQueries.start(storage.loop(), result -> {
             request = result;
             piece.clear();
             fill();

@@ -7,7 +7,7 @@ import io.sluicemq.api.placement.VirtualHostStore;
 import io.sluicemq.base.BackgroundWorker;
 import io.sluicemq.base.ConcurrentCounter;
 import io.sluicemq.broker.checkpoint.CheckpointChunks;
-import io.sluicemq.broker.eventloop.BatchedLoopQuery;
+import io.sluicemq.broker.eventloop.LoopQueries;
 import io.sluicemq.broker.eventloop.LoopStorage;
 import io.sluicemq.broker.journal.BrokerJournal;
 import io.sluicemq.broker.journal.JournalRecordType;
@@ -109,8 +109,8 @@ public final class HostImport implements VirtualHostStore.Import {
 
     @Override
     public CompletableFuture<Void> write(byte[] piece) {
-        return BatchedLoopQuery.query(storage.loop(), this::checkSpace).thenCompose(checked -> checked)
-                .thenCompose(_ -> BatchedLoopQuery.<Void>start(storage.loop(), result -> {
+        return LoopQueries.query(storage.loop(), this::checkSpace).thenCompose(checked -> checked)
+                .thenCompose(_ -> LoopQueries.<Void>start(storage.loop(), result -> {
                     request = result;
                     input = ByteBuffer.wrap(piece);
                     process();
@@ -326,7 +326,7 @@ public final class HostImport implements VirtualHostStore.Import {
 
     @Override
     public CompletableFuture<Void> finish() {
-        return BatchedLoopQuery.query(storage.loop(), () -> {
+        return LoopQueries.query(storage.loop(), () -> {
             if (closed || !ended) {
                 throw new IllegalStateException("the export is incomplete");
             }

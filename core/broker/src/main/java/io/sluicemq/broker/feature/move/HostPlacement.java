@@ -6,7 +6,7 @@ import static java.util.concurrent.CompletableFuture.completedFuture;
 import io.sluicemq.api.placement.VirtualHostCopy;
 import io.sluicemq.base.SnapshotRef;
 import io.sluicemq.broker.checkpoint.CheckpointChunks;
-import io.sluicemq.broker.eventloop.BatchedLoopQuery;
+import io.sluicemq.broker.eventloop.LoopQueries;
 import io.sluicemq.broker.host.HostExtension;
 import io.sluicemq.broker.host.VirtualHost;
 import io.sluicemq.broker.host.VirtualHostDeletion;
@@ -84,7 +84,7 @@ public final class HostPlacement implements HostExtension {
     }
 
     private CompletableFuture<Void> record(Runnable change) {
-        return BatchedLoopQuery.query(host.home().loop(), () -> {
+        return LoopQueries.query(host.home().loop(), () -> {
             change.run();
             host.home().storage().journal().append(toRecord());
             VirtualHostCopy recorded = copy();

@@ -3,8 +3,9 @@ package io.sluicemq.broker.feature.move;
 import static java.util.Objects.requireNonNull;
 
 import io.sluicemq.api.placement.VirtualHostSize;
+import io.sluicemq.base.Jobs;
 import io.sluicemq.broker.checkpoint.CheckpointChunks;
-import io.sluicemq.broker.eventloop.BatchedLoopQuery;
+import io.sluicemq.broker.eventloop.LoopQueries;
 import io.sluicemq.broker.eventloop.LoopStorage;
 import io.sluicemq.broker.host.TopologyPersistence;
 import io.sluicemq.broker.host.VirtualHost;
@@ -33,11 +34,10 @@ import org.agrona.collections.LongHashSet;
 import org.jspecify.annotations.Nullable;
 
 /**
- * One virtual host's part of a checkpoint. The loops add to it in turn, a bounded amount per iteration, so one thread
+ * One virtual host's part of a checkpoint. The loops add to it in turn, each in a job, so one thread
  * uses it at a time.
  */
 final class HostSnapshot {
-    private static final int QUEUES_PER_ITERATION = 64;
     /** The heap of an index entry outside of blocks, in each of the sets that hold its position. */
     private static final int POSITION_BYTES = 16;
 
@@ -120,7 +120,7 @@ final class HostSnapshot {
 
     static CompletableFuture<HostSnapshot> take(VirtualHost host, Purpose purpose) {
         HostSnapshot snapshot = new HostSnapshot(host, purpose);
-        CompletableFuture<?> step = BatchedLoopQuery.query(host.home().loop(), snapshot::addTopology);
+        CompletableFuture<?> step = LoopQueries.query(host.home().loop(), snapshot::addTopology);
         for (LoopStorage storage : host.storage()) {
             step = step.thenCompose(_ -> snapshot.new QueueCollector(storage).start());
         }
@@ -214,6 +214,7 @@ final class HostSnapshot {
         private final LoopStorage storage;
         private final CompletableFuture<Void> done = new CompletableFuture<>();
         private final ArrayDeque<Queue> remaining = new ArrayDeque<>();
+        private final Jobs jobs;
         private @Nullable QueueSnapshot current;
         /** The messages of the current queue that no section has listed. */
         private long unlisted;
@@ -223,6 +224,7 @@ final class HostSnapshot {
         private final ArrayDeque<IndexBlock> unread = new ArrayDeque<>();
 
         QueueCollector(LoopStorage storage) {
+            this.jobs = storage.loop().jobs(host.holder());
             this.storage = storage;
         }
 
@@ -236,9 +238,7 @@ final class HostSnapshot {
 
         private void run() {
             try {
-                long limit = messages + CheckpointChunks.CHUNK_BYTES;
-                for (int i = 0; i < QUEUES_PER_ITERATION && !done.isDone() && messages < limit && unread.isEmpty();
-                        i++) {
+                while (!done.isDone() && unread.isEmpty() && jobs.hasTime()) {
                     step();
                 }
             } catch (MalformedRecordException | RuntimeException e) {
@@ -250,7 +250,7 @@ final class HostSnapshot {
                     run();
                 }, done::completeExceptionally);
             } else if (!done.isDone()) {
-                storage.loop().execute(this::run);
+                jobs.execute(this::run);
             }
         }
 

@@ -25,8 +25,8 @@ import io.sluicemq.base.resource.ApplicationName;
 import io.sluicemq.base.resource.Holder;
 import io.sluicemq.base.resource.Resource;
 import io.sluicemq.base.resource.Share;
-import io.sluicemq.broker.eventloop.BatchedLoopQuery;
 import io.sluicemq.broker.eventloop.CrossLoopCallback;
+import io.sluicemq.broker.eventloop.LoopQueries;
 import io.sluicemq.broker.eventloop.LoopStorage;
 import io.sluicemq.broker.eventloop.QueueProxy;
 import io.sluicemq.broker.host.HostExtension;
@@ -242,7 +242,7 @@ public final class ClientSessionRegistry implements HostExtension {
             }
             long remaining =
                     Math.max(0, millis - TimeUnit.NANOSECONDS.toMillis(loop().nanoTime() - session.closedNanos));
-            session.timer = loop().schedule(TimeUnit.MILLISECONDS.toNanos(remaining), () -> {
+            session.timer = loop().jobs(host.holder()).schedule(TimeUnit.MILLISECONDS.toNanos(remaining), () -> {
                 if (host.freeze().isFrozen() || host.isStopping()) {
                     session.timer = null; // the end of the freeze or the next recovery restarts it
                 } else if (willFirst) {
@@ -366,7 +366,7 @@ public final class ClientSessionRegistry implements HostExtension {
 
     /** Ends or only counts the idle sessions of a user, or of all users if it is null. May be called from any thread. */
     public CompletableFuture<Integer> endIdle(@Nullable String user, Duration idle, boolean dryRun) {
-        return BatchedLoopQuery.queryAll(loop(), sessions::values, BatchedLoopQuery.QUEUES, session -> {
+        return LoopQueries.queryAll(loop(), sessions::values, session -> {
             if (!isIdle(session, idle) || (user != null && !user.equals(session.state.user()))) {
                 return null;
             }
@@ -376,7 +376,7 @@ public final class ClientSessionRegistry implements HostExtension {
             return session.id();
         }).thenCompose(ended -> {
             // The barrier lets the queues' loops finish their deletions.
-            return BatchedLoopQuery.start(loop(), result -> host.home().tasks().afterAllLoops(
+            return LoopQueries.start(loop(), result -> host.home().tasks().afterAllLoops(
                     () -> host.home().storage().whenDurable(() -> result.complete(ended.size()))));
         });
     }

@@ -52,7 +52,8 @@ final class LengthReservation {
             all.seal();
         };
         if (route.filterCost(properties) > SlicedEvaluation.MAX_IMMEDIATE_COST) {
-            new SlicedEvaluation(properties, route.selectors()).start(session.context().tasks().matching(), requestAll);
+            new SlicedEvaluation(properties, route.selectors()).start(session.loop().jobs(session.holder()),
+                    requestAll);
         } else {
             requestAll.run();
         }

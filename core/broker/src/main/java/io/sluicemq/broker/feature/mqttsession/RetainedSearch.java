@@ -40,7 +40,7 @@ final class RetainedSearch implements QueueJournal.MessageReadCallback {
         this.callback = callback;
     }
 
-    /** Estimates the work of one batch, in the units of {@link io.sluicemq.base.WorkScheduler}. */
+    /** Estimates the work of one batch, in bytes examined. */
     static long cost(int topics, String key) {
         return Math.min(topics, MAX_TOPICS) * (TOPIC_COST + 2L * key.length());
     }

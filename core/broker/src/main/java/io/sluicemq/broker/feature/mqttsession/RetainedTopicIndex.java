@@ -353,10 +353,10 @@ final class RetainedTopicIndex extends LastValueIndex implements PublisherCharge
 
         void read(Callback<Batch> callback) {
             long cost = prefix.equals(key) ? 0 : RetainedSearch.cost(values.size(), key);
-            if (cost <= MessageFilter.INLINE_COST || queue.services().matching().tryCharge(cost)) {
+            if (cost <= MessageFilter.INLINE_COST || queue.jobs().hasTimeToExamine(cost)) {
                 search(callback);
             } else {
-                queue.services().matching().defer(cost, () -> search(callback));
+                queue.jobs().execute(() -> search(callback));
             }
         }
 

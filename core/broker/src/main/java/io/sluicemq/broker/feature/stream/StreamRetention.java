@@ -50,7 +50,7 @@ final class StreamRetention {
     void onDiskSampled(double usedPart) {
         shortOfDisk = usedPart > MAX_DISK_PART;
         if (queue.ready().size() > 0 && surplusBytes() < queue.options().segmentBytes()) {
-            queue.loop().execute(queue.overflow()::dropOverflow);
+            queue.jobs().execute(queue.overflow()::dropOverflow);
         }
     }
 
@@ -130,7 +130,7 @@ final class StreamRetention {
             if (timer == null && bytes >= 0 && (unexpired == null || unexpired.count() > 0)) {
                 long now = queue.clock().millis();
                 long due = Math.max(nextCountMillis, unexpired == null ? now : unexpired.oldestMillis() + maxAgeMillis);
-                timer = queue.loop().schedule(TimeUnit.MILLISECONDS.toNanos(Math.max(0, due - now)), this::count);
+                timer = queue.jobs().schedule(TimeUnit.MILLISECONDS.toNanos(Math.max(0, due - now)), this::count);
             }
             return false;
         }

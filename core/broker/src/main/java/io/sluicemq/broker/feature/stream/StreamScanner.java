@@ -7,6 +7,7 @@ import io.sluicemq.api.message.Message;
 import io.sluicemq.base.LogEvent;
 import io.sluicemq.base.LogRateLimiter;
 import io.sluicemq.base.LoopOwned;
+import io.sluicemq.base.TouchedEntries;
 import io.sluicemq.broker.queue.QueueCoordinator;
 import io.sluicemq.broker.queue.dispatch.SelectorScanner;
 import io.sluicemq.broker.queue.entry.ConsumerCursor;
@@ -33,9 +34,6 @@ final class StreamScanner {
     private static final Logger LOG = LoggerFactory.getLogger(StreamScanner.class);
 
     private static final int MAX_BATCH = 1024;
-
-    /** After this much work for one read, the remaining consumers wait for another, so that the loop is not delayed. */
-    private static final int MAX_EXAMINED = 4096;
 
     /** A consumer that has caught up stays at the tail until it is this many messages behind. */
     private static final int MAX_TAIL_LAG = 16 * MAX_BATCH;
@@ -169,8 +167,8 @@ final class StreamScanner {
         queue.dispatcher().whileDispatching(() -> {
             int examined = 0;
             for (Reader reader : List.copyOf(group.waiting)) {
-                if (examined >= MAX_EXAMINED) {
-                    break;
+                if (examined > 0 && !queue.jobs().hasTime()) {
+                    break; // the remaining consumers wait for another read
                 } else if (!reader.consumer.hasEnded() && (reader == first || isInRange(reader, batch))) {
                     examined += 1 + offer(reader, batch);
                     stopWaiting(reader);
@@ -227,6 +225,7 @@ final class StreamScanner {
         if (!queue.dispatcher().canTake(consumer) || (message.chunks() != null && offset < stream.firstOffset())) {
             return false; // retention may have released the body during the read
         }
+        TouchedEntries.add(1);
         QueueEntry entry = new QueueEntry(queue, message, offset, QueueEntry.NEVER);
         if (mustYield(consumer, consumer.matchCost(entry) + reader.subscription.cost(message))) {
             return false;
@@ -253,11 +252,12 @@ final class StreamScanner {
     private boolean mustYield(QueueConsumer consumer, long cost) {
         ConsumerCursor cursor = consumer.cursor();
         boolean paid = cost < SelectorScanner.MIN_COUNTED_COST || cost <= cursor.prepaidCost()
-                || queue.services().matching().tryCharge(cost);
+                || queue.jobs().hasTimeToExamine(cost);
         cursor.setPrepaidCost(0);
         if (!paid) {
             cursor.setYielded(true);
-            queue.services().matching().defer(cost, () -> {
+            queue.jobs().execute(() -> {
+                TouchedEntries.addBytes(cost);
                 cursor.setPrepaidCost(cost);
                 cursor.setYielded(false);
                 resume(List.of(consumer));

@@ -283,7 +283,7 @@ final class DeadLetterRouter {
         };
         long cost = route.filterCost(properties);
         if (cost > SlicedEvaluation.MAX_IMMEDIATE_COST) {
-            evaluation.start(tasks.matching(), report);
+            evaluation.start(source.jobs(), report);
         } else {
             chargeWork(source, cost);
             report.run();

@@ -148,7 +148,7 @@ final class HeldDeadLetters implements RouteRetries.Retry {
     void evaluate(SourceMessage source, SlicedEvaluation evaluation, Runnable submit) {
         waiting.addFirst(charge(source, 1));
         pendingSteps++;
-        evaluation.start(tasks.matching(), () -> submitFirst(submit));
+        evaluation.start(queue.jobs(), () -> submitFirst(submit));
     }
 
     private void submitFirst(Runnable submit) {

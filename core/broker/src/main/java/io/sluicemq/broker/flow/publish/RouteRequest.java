@@ -61,7 +61,7 @@ final class RouteRequest extends MessageAdmissionRequest implements PendingPubli
 
     @Override
     protected void startWork(Condition condition, Runnable done) {
-        evaluations.element().start(handler.session().turns().scheduler(), () -> {
+        evaluations.element().start(handler.session().turns().jobs(), () -> {
             evaluations.remove();
             done.run();
         });

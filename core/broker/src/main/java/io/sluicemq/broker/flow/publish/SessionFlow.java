@@ -101,7 +101,7 @@ public final class SessionFlow implements ConnectionPermit.Session, InputBudget.
         this.memory = shared.memory;
         this.holder = requireNonNull(client.holder());
         this.listener = spec.listener();
-        this.turns = new InputTurns(shared.tasks.matching(), listener);
+        this.turns = new InputTurns(storage.loop().jobs(holder), listener);
         this.permit = new ConnectionPermit(storage.loop(), this, listener, shared.logLimiter);
         this.input = memory.input().open(holder.enclosing(Holder.Kind.APPLICATION), this);
         this.admission = new AdmissionController(

@@ -3,8 +3,10 @@ package io.sluicemq.broker.observe.traffic;
 import static java.util.Objects.requireNonNull;
 
 import io.sluicemq.api.admin.TrafficSample;
+import io.sluicemq.base.Jobs;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
+import io.sluicemq.base.resource.Holder;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.Collection;
@@ -34,7 +36,6 @@ public final class TrafficRecorder {
     public static final long LIMIT_BYTES = 8 << 20;
 
     private static final long INTERVAL_NANOS = TimeUnit.SECONDS.toNanos(TrafficSample.INTERVAL_SECONDS);
-    private static final int BATCH_SIZE = 512;
     /** Limits the work and garbage per interval when many queues compete for the memory. */
     private static final int MAX_REPLACEMENTS = 16;
     /** Halves a weight in about twelve minutes. */
@@ -46,6 +47,7 @@ public final class TrafficRecorder {
     private record HostTraffic(int[] totals, TrafficSeries series) {}
 
     private final Loop loop;
+    private final Jobs jobs;
     private final long maxRings;
     private final TrafficSeries all;
     private final Map<String, HostTraffic> hosts = new HashMap<>();
@@ -61,6 +63,7 @@ public final class TrafficRecorder {
     /** @param totals see {@link TrafficSeries#TrafficSeries} */
     public TrafficRecorder(Loop loop, long limitBytes, Supplier<int[]> totals) {
         this.loop = loop;
+        this.jobs = loop.jobs(Holder.BROKER);
         this.maxRings = Math.max(1, limitBytes / TrafficSeries.RING_BYTES);
         this.all = new TrafficSeries("", totals);
     }
@@ -109,14 +112,14 @@ public final class TrafficRecorder {
     }
 
     private void sampleQueues(int interval) {
-        for (int left = BATCH_SIZE; left > 0 && !sampling.isEmpty(); left--) {
+        while (!sampling.isEmpty() && jobs.hasTimeFor(1)) {
             TrafficSeries queue = sampling.removeFirst();
             int[] now = queue.totals.get();
             addToHost(queue, now);
             sample(queue, now, interval, 1);
         }
         if (!sampling.isEmpty()) {
-            loop.execute(() -> sampleQueues(interval));
+            jobs.execute(() -> sampleQueues(interval));
             return;
         }
         replacements = 0;
@@ -124,7 +127,7 @@ public final class TrafficRecorder {
         completed = interval;
         long elapsed = loop.nanoTime() - originNanos;
         int next = (int) Math.max(interval, elapsed / INTERVAL_NANOS) + 1;
-        loop.schedule(next * INTERVAL_NANOS - elapsed, () -> begin(next));
+        jobs.schedule(next * INTERVAL_NANOS - elapsed, () -> begin(next));
     }
 
     private void addToHost(TrafficSeries queue, int[] now) {

@@ -3,6 +3,7 @@ package io.sluicemq.broker.queue.consumer;
 import io.sluicemq.api.consumer.ConsumerSpec;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.message.MessageFilter;
+import io.sluicemq.base.TouchedEntries;
 import io.sluicemq.broker.queue.entry.QueueConsumer;
 import io.sluicemq.broker.queue.entry.QueueEntry;
 import io.sluicemq.broker.queue.entry.QueueEntryOwner;
@@ -132,6 +133,7 @@ public final class QueueConsumers {
     }
 
     public void add(QueueConsumer consumer) {
+        TouchedEntries.add(TouchedEntries.PER_OBJECT);
         if (idle == null && consumer.spec().filter() != null) {
             idle = new IdleConsumers(ready, all);
         }
@@ -161,6 +163,7 @@ public final class QueueConsumers {
 
     /** A single active consumer keeps the others waiting until {@link #replaceIfActive}. */
     public boolean remove(QueueConsumer consumer) {
+        TouchedEntries.add(TouchedEntries.PER_OBJECT);
         int index = all.indexOf(consumer);
         if (index < 0) {
             return false;

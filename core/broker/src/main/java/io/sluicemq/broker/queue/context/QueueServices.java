@@ -4,7 +4,6 @@ import io.sluicemq.api.admin.Counter;
 import io.sluicemq.base.LogRateLimiter;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.PerNameCounter;
-import io.sluicemq.base.WorkScheduler;
 import io.sluicemq.base.resource.Holder;
 import io.sluicemq.base.resource.Resource;
 import io.sluicemq.base.resource.Share;
@@ -21,7 +20,6 @@ import java.util.function.Consumer;
  *
  * @param limitAudit counts and logs work that a queue refused because of a limit
  * @param skipLog limits the log lines about messages that a consumer cannot receive
- * @param matching schedules the selector evaluations on the loop
  * @param topologyMemory the virtual host's memory for definitions
  * @param unackedMemory the virtual host's memory for the entries of unacknowledged messages
  * @param searchMemory the virtual host's memory for search indexes
@@ -31,13 +29,13 @@ import java.util.function.Consumer;
  */
 public record QueueServices(
         Loop loop, LoopMemoryTracker memory, QueueCounters counters, TrafficRecorder traffic,
-        Consumer<String> limitAudit, LogRateLimiter skipLog, WorkScheduler matching, Share topologyMemory,
+        Consumer<String> limitAudit, LogRateLimiter skipLog, Share topologyMemory,
         Share unackedMemory, Share searchMemory, Share deliveryStateMemory, EventSource events,
         PerNameCounter topicConsumers,
         BooleanSupplier frozen) {
     /** Returns the services of a queue whose messages are not part of the broker's traffic. */
     public QueueServices uncounted() {
-        return new QueueServices(loop, memory, QueueCounters.NONE, traffic, limitAudit, skipLog, matching,
+        return new QueueServices(loop, memory, QueueCounters.NONE, traffic, limitAudit, skipLog,
                 topologyMemory, unackedMemory, searchMemory, deliveryStateMemory, events, topicConsumers, frozen);
     }
 

@@ -26,7 +26,6 @@ import org.jspecify.annotations.Nullable;
 @LoopOwned
 public final class RedeliveryScheduler {
 
-    private static final int MAX_DUE_PER_ITERATION = 1024;
     /** The heap size of a {@link DelayedEntry} and its slot. */
     private static final int ENTRY_BYTES = 40;
 
@@ -73,7 +72,7 @@ public final class RedeliveryScheduler {
         if (allowance == null) {
             allowance =
                     queue.services().newAllowance(queue.holder(),
-                            () -> queue.loop().execute(queue::onRedeliveriesChanged));
+                            () -> queue.jobs().execute(queue::onRedeliveriesChanged));
         }
         if (heap == null) {
             heap = new PriorityQueue<>();
@@ -128,7 +127,7 @@ public final class RedeliveryScheduler {
         if (timer != null) {
             timer.cancel();
         }
-        timer = heap == null ? null : queue.loop().schedule(Math.max(0, nanosUntilDue()), this::requeueDue);
+        timer = heap == null ? null : queue.jobs().schedule(Math.max(0, nanosUntilDue()), this::requeueDue);
     }
 
     private long nanosUntilDue() {
@@ -137,7 +136,7 @@ public final class RedeliveryScheduler {
 
     private void requeueDue() {
         timer = null;
-        for (int i = 0; i < MAX_DUE_PER_ITERATION && heap != null && nanosUntilDue() <= 0; i++) {
+        while (heap != null && nanosUntilDue() <= 0 && queue.jobs().hasTimeFor(1)) {
             requeueFirst();
         }
         restartTimer();
@@ -151,7 +150,7 @@ public final class RedeliveryScheduler {
         }
         endDelay(entry);
         restartTimer();
-        queue.loop().execute(queue::onRedeliveriesChanged);
+        queue.jobs().execute(queue::onRedeliveriesChanged);
         return true;
     }
 

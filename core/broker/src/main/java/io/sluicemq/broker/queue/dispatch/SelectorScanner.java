@@ -2,6 +2,7 @@ package io.sluicemq.broker.queue.dispatch;
 
 import io.sluicemq.api.message.Message;
 import io.sluicemq.base.LoopOwned;
+import io.sluicemq.base.TouchedEntries;
 import io.sluicemq.broker.queue.consumer.QueueConsumers;
 import io.sluicemq.broker.queue.entry.ConsumerCursor;
 import io.sluicemq.broker.queue.entry.QueueConsumer;
@@ -29,8 +30,8 @@ import org.jspecify.annotations.Nullable;
 public final class SelectorScanner {
 
     private static final int MAX_BATCH = 1024;
-    /** Resident messages examined per loop iteration, so that other work is not delayed. */
-    private static final int MAX_SCANNED = 4096;
+    /** The resident messages that one step of a scan examines. */
+    private static final int SCAN_STEP = 256;
     /** Cheaper evaluations are bounded by their number alone, so that ordinary selectors cause no extra yields. */
     public static final long MIN_COUNTED_COST = 1024;
 
@@ -45,7 +46,7 @@ public final class SelectorScanner {
     private final BiPredicate<QueueConsumer, QueueEntry> mustYield = this::mustYield;
     private final List<QueueConsumer> waiting = new ArrayList<>(0);
     private List<QueueConsumer> yielded = new ArrayList<>(0);
-    private int scanBudget = MAX_SCANNED;
+    private int scanBudget = SCAN_STEP;
     /** The batch being read or offered; null if none. */
     private @Nullable ScanBatch batch;
     private long reads;
@@ -80,11 +81,12 @@ public final class SelectorScanner {
             return false;
         }
         ConsumerCursor cursor = consumer.cursor();
-        boolean paid = cost <= cursor.prepaidCost() || queue.services().matching().tryCharge(cost);
+        boolean paid = cost <= cursor.prepaidCost() || queue.jobs().hasTimeToExamine(cost);
         cursor.setPrepaidCost(0);
         if (!paid) {
             cursor.setYielded(true);
-            queue.services().matching().defer(cost, () -> {
+            queue.jobs().execute(() -> {
+                TouchedEntries.addBytes(cost);
                 cursor.setPrepaidCost(cost);
                 resume(List.of(consumer));
             });
@@ -108,6 +110,9 @@ public final class SelectorScanner {
                 int max = consumer.searchKeys().isEmpty() ? scanBudget : Math.min(scanBudget, SEARCH_STEP);
                 entry = residents.firstFor(consumer, accepts, cursor.position(level), max, mustYield);
                 scanBudget -= residents.scanned();
+                if (scanBudget == 0 && residents.scanned() > 0 && queue.jobs().hasTimeFor(SCAN_STEP)) {
+                    scanBudget = SCAN_STEP;
+                }
                 if (entry != null) {
                     return entry;
                 } else if (residents.stoppedAt() == Long.MAX_VALUE) {
@@ -140,7 +145,7 @@ public final class SelectorScanner {
             consumer.cursor().setYielded(true);
             yielded.add(consumer);
             if (yielded.size() == 1) {
-                queue.loop().execute(this::resume);
+                queue.jobs().execute(this::resume);
             }
         }
     }
@@ -148,7 +153,7 @@ public final class SelectorScanner {
     private void resume() {
         List<QueueConsumer> all = yielded;
         yielded = new ArrayList<>(0);
-        scanBudget = MAX_SCANNED;
+        scanBudget = SCAN_STEP;
         resume(all);
     }
 
@@ -163,7 +168,7 @@ public final class SelectorScanner {
 
     void resetBudget() {
         if (yielded.isEmpty()) {
-            scanBudget = MAX_SCANNED;
+            scanBudget = SCAN_STEP;
         }
     }
 

@@ -6,7 +6,6 @@ import io.sluicemq.api.message.DuplicateId;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.message.RemovalReason;
 import io.sluicemq.base.LoopOwned;
-import io.sluicemq.base.WorkScheduler;
 import io.sluicemq.broker.queue.context.QueueJournal;
 import io.sluicemq.broker.queue.dispatch.Dispatcher;
 import io.sluicemq.broker.queue.entry.QueueEntry;
@@ -33,7 +32,6 @@ import org.jspecify.annotations.Nullable;
 public class LastValueIndex {
     private static final int ENTRY_BYTES = 128;
     private static final int BATCH = 256;
-    private static final int SWEEP_BATCH = 1024;
 
     public record Value(int level, long sequence, long publishedMillis, long location) {
         /** Sequence numbers order only the messages of one priority level. */
@@ -139,13 +137,13 @@ public class LastValueIndex {
     public void resume() {
         if (!scanning && !unscanned.isEmpty() && pager.mayScan()) {
             scanning = true;
-            queue.loop().execute(() -> new ScanBatch().start());
+            queue.jobs().execute(() -> new ScanBatch().start());
         }
     }
 
     public void onLengthChanged() {
         if (values.size() > 2L * queue.ready().size() && requestSweep()) {
-            queue.loop().execute(this::startSweep);
+            queue.jobs().execute(this::startSweep);
         }
     }
 
@@ -169,17 +167,17 @@ public class LastValueIndex {
         sweepAfter(null);
     }
 
-    /** Sweeps the batch that follows a key, or the first batch if the key is null. */
+    /** Sweeps the entries that follow a key, or all if the key is null. */
     private void sweepAfter(@Nullable Object key) {
         Map.Entry<Object, Value> entry = key == null ? values.firstEntry() : values.higherEntry(key);
-        for (int count = 1; entry != null; count++) {
+        while (entry != null) {
             Object current = entry.getKey();
             if (!isReady(entry.getValue())) {
                 values.remove(current);
                 onKeySwept(current);
             }
-            if (count == SWEEP_BATCH) {
-                queue.services().matching().defer(SWEEP_BATCH * WorkScheduler.ENQUEUE_COST, () -> sweepAfter(current));
+            if (!queue.jobs().hasTimeFor(1)) {
+                queue.jobs().execute(() -> sweepAfter(current));
                 return;
             }
             // An iterator could fail, because released memory can resume a producer of this queue.
@@ -187,7 +185,7 @@ public class LastValueIndex {
         }
         sweeping = sweepRequested;
         if (sweeping) {
-            queue.loop().execute(this::startSweep);
+            queue.jobs().execute(this::startSweep);
         }
         onSwept();
     }

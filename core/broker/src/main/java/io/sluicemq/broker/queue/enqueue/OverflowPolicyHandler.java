@@ -32,13 +32,12 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>A dropping queue exceeds its limit only while its head is being paged in for dead-lettering, while an index block is
  * being loaded, while its backlog of
- * at-least-once dead letters is full, or while drops are deferred to the next loop iteration. In the last case
- * each new message evicts its own size.
+ * at-least-once dead letters is full, or while drops are left to a job. In the last case
+ * each new message evicts another one, or in a ring its own size.
  */
 @LoopOwned
 public final class OverflowPolicyHandler {
 
-    static final int MAX_DROPS_PER_ITERATION = 4096;
     /** Protocols report the length of a queue as a 32-bit integer. */
     private static final int MAX_MESSAGES = 2_000_000_000;
 
@@ -183,11 +182,11 @@ public final class OverflowPolicyHandler {
     public boolean dropOldestFor(int bytes, int messages) {
         boolean stopped = false;
         boolean enough = false;
-        int budget = dropScheduled ? 0 : MAX_DROPS_PER_ITERATION;
         long dropped = 0;
         long before = queue.account().usedBytes();
         while (queue.ready().size() > 0 && queue.account().overflowsWith(bytes, messages)) {
-            enough = dropped >= budget && dropped >= messages && before - queue.account().usedBytes() >= bytes;
+            enough = dropped >= messages && before - queue.account().usedBytes() >= bytes
+                    && (dropScheduled || !queue.jobs().hasTimeFor(1));
             if (enough) {
                 scheduleDrop();
                 break;
@@ -262,7 +261,7 @@ public final class OverflowPolicyHandler {
         if (loaded) {
             resumeDrops();
         } else {
-            queue.loop().schedule(IndexBlockStore.RETRY_NANOS, this::resumeDrops);
+            queue.jobs().schedule(IndexBlockStore.RETRY_NANOS, this::resumeDrops);
         }
         if (throttled instanceof Set<Producer> producers
                 && (!loaded || !dropsStalled || queue.ready().size() <= resumeLength)) {
@@ -296,7 +295,7 @@ public final class OverflowPolicyHandler {
             if (loaded) {
                 retry.run();
             } else {
-                queue.loop().schedule(IndexBlockStore.RETRY_NANOS, retry);
+                queue.jobs().schedule(IndexBlockStore.RETRY_NANOS, retry);
             }
         });
     }
@@ -304,7 +303,7 @@ public final class OverflowPolicyHandler {
     private void scheduleDrop() {
         if (!dropScheduled) {
             dropScheduled = true;
-            queue.loop().execute(() -> {
+            queue.jobs().execute(() -> {
                 dropScheduled = false;
                 enforceLimits();
             });
@@ -325,12 +324,11 @@ public final class OverflowPolicyHandler {
             onLengthChanged(); // a scheduled message may have gone directly to a consumer
             return;
         }
-        for (int remaining = MAX_DROPS_PER_ITERATION; queue.store().excess() instanceof RemovalReason reason;
-                remaining--) {
+        for (boolean first = true; queue.store().excess() instanceof RemovalReason reason; first = false) {
             if (queue.options().deadLetters(DeadLetterEvent.Reason.MAX_LENGTH) && queue.dequeue().mustDeferEviction()) {
                 return;
             }
-            if (remaining == 0) {
+            if (!first && !queue.jobs().hasTimeFor(1)) {
                 scheduleDrop();
                 return;
             }

@@ -39,7 +39,6 @@ import org.jspecify.annotations.Nullable;
 public final class ScheduledDeliveryHandler {
 
     private static final long MAX_TIMER_MILLIS = TimeUnit.MINUTES.toMillis(1);
-    private static final int MAX_DUE_PER_ITERATION = 1024;
 
     private final QueueState queue;
     private final QueuePager pager;
@@ -301,7 +300,7 @@ public final class ScheduledDeliveryHandler {
         long now = queue.clock().millis();
         long wait = Math.clamp(dueAt - now, 0, MAX_TIMER_MILLIS);
         timerMillis = now + wait;
-        timer = queue.loop().schedule(TimeUnit.MILLISECONDS.toNanos(wait), this::enqueueDue);
+        timer = queue.jobs().schedule(TimeUnit.MILLISECONDS.toNanos(wait), this::enqueueDue);
     }
 
     private void stopTimer() {
@@ -319,9 +318,7 @@ public final class ScheduledDeliveryHandler {
             return;
         }
         long untilMillis = queue.clock().millis();
-        for (int remaining = MAX_DUE_PER_ITERATION;
-                remaining > 0 && size() > 0 && openIndex().firstDueMillis() <= untilMillis;
-                remaining--) {
+        while (size() > 0 && openIndex().firstDueMillis() <= untilMillis && queue.jobs().hasTimeFor(1)) {
             ScheduledMessage entry = openIndex().first();
             if (entry == null) {
                 loadFirst();
@@ -342,7 +339,7 @@ public final class ScheduledDeliveryHandler {
                 if (loaded) {
                     resume();
                 } else {
-                    queue.loop().schedule(IndexBlockStore.RETRY_NANOS, this::resume);
+                    queue.jobs().schedule(IndexBlockStore.RETRY_NANOS, this::resume);
                 }
             });
         }

@@ -137,7 +137,7 @@ public final class ExpiryScheduler {
     private void startTimer(long atMillis, long nowMillis) {
         stop();
         timerMillis = atMillis;
-        timer = queue.loop().schedule(TimeUnit.MILLISECONDS.toNanos(Math.max(0, atMillis - nowMillis)),
+        timer = queue.jobs().schedule(TimeUnit.MILLISECONDS.toNanos(Math.max(0, atMillis - nowMillis)),
                 this::expireDue);
     }
 
@@ -150,6 +150,10 @@ public final class ExpiryScheduler {
         long now = queue.clock().millis();
         QueueEntry entry = queue.expiryIndex().first();
         while (entry != null && entry.steadyExpiryMillis() <= now) {
+            if (!queue.jobs().hasTimeFor(1)) {
+                startTimer(entry.steadyExpiryMillis(), now);
+                return;
+            }
             if (mustSuspend()) {
                 return;
             }

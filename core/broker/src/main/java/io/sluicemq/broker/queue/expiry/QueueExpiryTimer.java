@@ -56,7 +56,7 @@ public final class QueueExpiryTimer {
         long millis = expires == QueueOptions.NONE ? autoDeleteMillis : expires;
         if (millis > 0 && queue.consumers().isEmpty() && !queue.isRemoved()) {
             enqueuedWhenEmpty = isEmpty() ? queue.rates().enqueued() : -1;
-            timer = queue.loop().schedule(TimeUnit.MILLISECONDS.toNanos(millis), this::onExpired);
+            timer = queue.jobs().schedule(TimeUnit.MILLISECONDS.toNanos(millis), this::onExpired);
         }
     }
 

@@ -1,5 +1,6 @@
 package io.sluicemq.broker.queue.index;
 
+import io.sluicemq.base.Jobs;
 import io.sluicemq.base.Loop;
 import java.io.IOException;
 import java.util.concurrent.TimeUnit;
@@ -13,6 +14,8 @@ public interface IndexBlockStore {
     long RETRY_NANOS = TimeUnit.SECONDS.toNanos(5);
 
     Loop loop();
+
+    Jobs jobs();
 
     /** Returns the number of ready messages that a new leaf should hold. */
     int leafEntries();

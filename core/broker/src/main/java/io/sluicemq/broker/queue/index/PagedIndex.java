@@ -3,6 +3,7 @@ package io.sluicemq.broker.queue.index;
 import static java.util.Objects.requireNonNull;
 
 import io.sluicemq.api.message.Message;
+import io.sluicemq.base.TouchedEntries;
 import io.sluicemq.broker.queue.entry.QueueEntry;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
@@ -452,6 +453,7 @@ public final class PagedIndex {
         headerBytes -= chunk.headerBytes(index);
         bodyBytes -= chunk.bodyBytes(index);
         size--;
+        TouchedEntries.add(1);
         chunk.remove(index);
         indexBytes += chunk.bytes() - before;
         onRemovedFrom(chunk);
@@ -488,6 +490,7 @@ public final class PagedIndex {
             @Nullable Message message) {
         indexBytes += chunk.bytes() - bytesBefore;
         size++;
+        TouchedEntries.add(1);
         this.headerBytes += headerBytes;
         this.bodyBytes += bodyBytes;
         if (message != null) {
@@ -595,6 +598,7 @@ public final class PagedIndex {
         headerBytes -= chunk.headerBytes(chunk.from());
         bodyBytes -= chunk.bodyBytes(chunk.from());
         size--;
+        TouchedEntries.add(1);
         chunk.removeFirst();
         onRemovedFrom(chunk);
     }
@@ -699,6 +703,7 @@ public final class PagedIndex {
                 int removed = live - chunk.live();
                 remaining -= removed;
                 size -= removed;
+                TouchedEntries.add(removed);
                 if (minBefore <= minExpiresAt) {
                     minExpiresStale = true;
                 }

@@ -2,6 +2,7 @@ package io.sluicemq.broker.queue.index;
 
 import static java.util.Objects.requireNonNull;
 
+import io.sluicemq.base.TouchedEntries;
 import io.sluicemq.broker.queue.entry.QueueConsumer;
 import io.sluicemq.broker.queue.entry.QueueEntry;
 import java.util.Collections;
@@ -34,6 +35,7 @@ public final class ResidentMessageList {
 
     /** Appends an entry whose sequence number is above all others. */
     void append(QueueEntry entry) {
+        TouchedEntries.add(1);
         if (ring == NO_RING) {
             ring = new @Nullable QueueEntry[MIN_RING_SIZE];
         } else if (tail - head == ring.length) {
@@ -46,6 +48,7 @@ public final class ResidentMessageList {
     }
 
     void requeue(QueueEntry entry) {
+        TouchedEntries.add(1);
         if (requeued == null) {
             requeued = new TreeMap<>();
         }
@@ -114,6 +117,7 @@ public final class ResidentMessageList {
                 return null;
             }
             scanned++;
+            TouchedEntries.add(1);
             if (accepts.test(consumer, entry)) {
                 return entry;
             }
@@ -165,6 +169,7 @@ public final class ResidentMessageList {
     }
 
     void remove(QueueEntry entry) {
+        TouchedEntries.add(1);
         if (!entry.inRing()) {
             requireNonNull(requeued).remove(entry.sequence());
             return;
@@ -199,6 +204,7 @@ public final class ResidentMessageList {
 
     /** Visits all entries in no particular order. */
     void forEach(java.util.function.Consumer<QueueEntry> each) {
+        TouchedEntries.add(size());
         for (long slot = head; slot < tail; slot++) {
             QueueEntry entry = at(slot);
             if (entry != null) {

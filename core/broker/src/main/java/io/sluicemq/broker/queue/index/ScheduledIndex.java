@@ -1,6 +1,7 @@
 package io.sluicemq.broker.queue.index;
 
 import io.sluicemq.base.LoopOwned;
+import io.sluicemq.base.TouchedEntries;
 import io.sluicemq.broker.queue.entry.QueueEntry;
 import java.util.ArrayList;
 import java.util.Collection;
@@ -54,12 +55,14 @@ public final class ScheduledIndex extends StoredIndex {
     }
 
     public void add(ScheduledMessage entry) {
+        TouchedEntries.add(1);
         if (!inMemory.add(entry)) {
             throw new IllegalStateException("two scheduled messages have the arrival order " + entry.arrivalOrder());
         }
     }
 
     public void remove(ScheduledMessage entry) {
+        TouchedEntries.add(1);
         inMemory.remove(entry);
         lowWaterMark = Math.min(lowWaterMark, inMemory.size());
     }

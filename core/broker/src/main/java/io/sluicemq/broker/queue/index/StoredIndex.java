@@ -30,9 +30,6 @@ import org.jspecify.annotations.Nullable;
 @LoopOwned
 public abstract class StoredIndex {
 
-    /** The most entries that one task stores or examines. */
-    static final int MAX_ENTRIES_PER_TASK = 16_384;
-
     private static final int MAX_FAN_OUT = 16;
 
     /** Receives the result of an operation that may need reads. */
@@ -272,7 +269,7 @@ public abstract class StoredIndex {
     final void scheduleStore() {
         if (!storeScheduled) {
             storeScheduled = true;
-            store.loop().execute(this::runStore);
+            store.jobs().execute(this::runStore);
         }
     }
 

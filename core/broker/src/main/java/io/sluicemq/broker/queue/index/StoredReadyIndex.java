@@ -118,7 +118,7 @@ final class StoredReadyIndex extends StoredIndex {
                 last = nextStored == from ? requireNonNull(blockFrom(from)).lastSequence() : nextKept.last();
                 continue;
             }
-            if (written >= MAX_ENTRIES_PER_TASK) {
+            if (written > 0 && !store().jobs().hasTime()) {
                 scheduleStore();
                 return;
             }

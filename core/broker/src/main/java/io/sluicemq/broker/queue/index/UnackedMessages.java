@@ -4,6 +4,7 @@ import static java.util.Objects.requireNonNull;
 
 import io.sluicemq.api.message.Message;
 import io.sluicemq.base.LoopOwned;
+import io.sluicemq.base.TouchedEntries;
 import io.sluicemq.broker.queue.entry.QueueEntry;
 import java.util.LinkedHashSet;
 import java.util.SequencedSet;
@@ -103,6 +104,7 @@ public final class UnackedMessages {
     }
 
     public void add(QueueEntry entry) {
+        TouchedEntries.add(1);
         if (isPageable(entry)) {
             pageableBytes += entry.queuedMessage().memoryBytes();
         }
@@ -125,6 +127,7 @@ public final class UnackedMessages {
     }
 
     public void remove(QueueEntry entry) {
+        TouchedEntries.add(1);
         if (isPageable(entry)) {
             pageableBytes -= entry.queuedMessage().memoryBytes();
             removeDeferred(entry);

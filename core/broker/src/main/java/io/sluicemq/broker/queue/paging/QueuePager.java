@@ -27,7 +27,7 @@ import org.jspecify.annotations.Nullable;
 /**
  * Pages a queue's ready messages out to the journal and back in. A new message goes straight to its level's
  * {@link PagedIndex} once the queue has used its share of memory; a transient one only if message memory is also more than
- * half full. Resident messages are paged out when memory is low, one {@link PageOutBudget} per loop iteration. Messages are
+ * half full. Resident messages are paged out when memory is low, in a job. Messages are
  * paged in ahead of consumers. They keep their records, so that they can leave memory again without a write.
  *
  * <p>A per-queue limit covers resident and unsettled messages. One ready message always stays resident. If unsettled
@@ -692,7 +692,7 @@ public final class QueuePager {
     /** Suspends reads for a while after a failure. */
     public void backOff() {
         backingOff = true;
-        queue.loop().schedule(RETRY_NANOS, () -> {
+        queue.jobs().schedule(RETRY_NANOS, () -> {
             backingOff = false;
             queue.onReadCompleted();
         });

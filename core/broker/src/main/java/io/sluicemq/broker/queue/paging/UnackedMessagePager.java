@@ -14,7 +14,7 @@ import io.sluicemq.broker.resource.container.PageOutBudget;
  * when message memory is more than half full and the queue exceeds its share. The entry stays, with a placeholder for
  * the message, which is read again only if it is requeued or dead-lettered.
  *
- * <p>It schedules its own work, one {@link PageOutBudget} per iteration, because persistent messages must be able to
+ * <p>It has a job of its own, because persistent messages must be able to
  * leave memory while other page-outs wait for journal capacity.
  */
 @LoopOwned
@@ -40,7 +40,7 @@ final class UnackedMessagePager {
             requested = true;
             if (!running) {
                 running = true;
-                queue.loop().execute(this::startPass);
+                queue.jobs().execute(this::startPass);
             }
         }
     }
@@ -51,7 +51,7 @@ final class UnackedMessagePager {
     }
 
     private void continuePass(int deferred) {
-        PageOutBudget budget = new PageOutBudget();
+        PageOutBudget budget = new PageOutBudget(queue.jobs());
         int retries = deferred;
         while (!budget.isExhausted() && exceedsShare()) {
             boolean retry = retries > 0 && queue.unacked().deferredCount() > 0;
@@ -64,7 +64,7 @@ final class UnackedMessagePager {
         }
         if (budget.isExhausted()) {
             int remaining = retries;
-            queue.loop().execute(() -> continuePass(remaining));
+            queue.jobs().execute(() -> continuePass(remaining));
         } else {
             running = false;
             if (requested) {

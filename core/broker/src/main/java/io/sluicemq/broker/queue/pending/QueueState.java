@@ -7,6 +7,7 @@ import io.sluicemq.api.message.Message;
 import io.sluicemq.api.message.MessageProperties;
 import io.sluicemq.api.topology.QueueKind;
 import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
+import io.sluicemq.base.Jobs;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.base.SnapshotRef;
@@ -59,6 +60,7 @@ public abstract class QueueState implements QueueEntryOwner, TopicRing.Member {
     private final LoopMemoryTracker memory;
     private final QueueServices services;
     private final Holder holder;
+    private final Jobs jobs;
 
     private final ReadyMessages ready;
     private final UnackedMessages unacked = new UnackedMessages();
@@ -113,6 +115,7 @@ public abstract class QueueState implements QueueEntryOwner, TopicRing.Member {
         this.consumers = new QueueConsumers(definition.options(), ready);
         this.undeliverable = new UndeliverableHereIndex(consumers, stateMemory);
         this.holder = definition.holder();
+        this.jobs = loop.jobs(holder.enclosing(Holder.Kind.APPLICATION));
         this.groups = new MessageGroups(consumers, services.topologyMemory().ledger().share(holder));
         this.search = new SearchIndex(this, ready, services.searchMemory().ledger().share(holder));
         this.throttle = new ProducerThrottle(loop);
@@ -148,6 +151,11 @@ public abstract class QueueState implements QueueEntryOwner, TopicRing.Member {
 
     public final QueueServices services() {
         return services;
+    }
+
+    /** The time of a queue's work is charged to the application that declared it. */
+    public final Jobs jobs() {
+        return jobs;
     }
 
     public final Holder holder() {

@@ -92,7 +92,7 @@ public final class SubscriptionGuard {
             checkPending = true;
             removedBefore = queue.rates().removed();
             unackedBefore = queue.unacked().size();
-            queue.loop().schedule(CHECK_NANOS, this::check);
+            queue.jobs().schedule(CHECK_NANOS, this::check);
         }
     }
 

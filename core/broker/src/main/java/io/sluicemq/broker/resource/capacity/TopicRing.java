@@ -1,8 +1,10 @@
 package io.sluicemq.broker.resource.capacity;
 
 import io.sluicemq.base.ConcurrentCounter;
+import io.sluicemq.base.Jobs;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
+import io.sluicemq.base.resource.Holder;
 import io.sluicemq.broker.settings.AddressLimits;
 import java.util.Comparator;
 import java.util.TreeSet;
@@ -26,7 +28,6 @@ public final class TopicRing {
     private static final long FIRST_NEW_ORDER = 1L << 62;
 
     private static final int POSITION_BITS = 20;
-    private static final int MAX_EVICTIONS_PER_TASK = 1024;
 
     /** A queue with messages in the ring. */
     public interface Member {
@@ -128,7 +129,7 @@ public final class TopicRing {
     void trim() {
         boolean active = account.limits().isRing();
         for (int i = 0; !slots.isEmpty() && (!active || exceeds(bytes, slots.size())); i++) {
-            if (i == (trimScheduled ? 1 : MAX_EVICTIONS_PER_TASK)) {
+            if (i > 0 && (trimScheduled || !jobs().hasTimeFor(1))) {
                 scheduleTrim();
                 return;
             }
@@ -141,10 +142,14 @@ public final class TopicRing {
         }
     }
 
+    private Jobs jobs() {
+        return account.home().jobs(Holder.virtualHost(account.virtualHost()));
+    }
+
     private void scheduleTrim() {
         if (!trimScheduled) {
             trimScheduled = true;
-            account.home().execute(() -> {
+            jobs().execute(() -> {
                 trimScheduled = false;
                 trim();
             });

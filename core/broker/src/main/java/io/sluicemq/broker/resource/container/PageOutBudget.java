@@ -1,17 +1,21 @@
 package io.sluicemq.broker.resource.container;
 
-/** Limits the page-out work of one loop iteration, so that other work on the loop is not delayed. */
+import io.sluicemq.base.Jobs;
+import io.sluicemq.base.TouchedEntries;
+
+/** Ends a run of page-outs when the loop has no more time, or the journal is full. */
 public final class PageOutBudget {
 
-    private static final int MAX_MESSAGES = 2048;
-    private static final long MAX_BYTES = 1 << 20;
-
-    private int messages = MAX_MESSAGES;
-    private long bytes = MAX_BYTES;
+    private final Jobs jobs;
+    private boolean outOfTime;
     private boolean journalFull;
 
+    public PageOutBudget(Jobs jobs) {
+        this.jobs = jobs;
+    }
+
     public boolean isExhausted() {
-        return messages <= 0 || bytes <= 0 || journalFull;
+        return outOfTime || journalFull;
     }
 
     public boolean isJournalFull() {
@@ -23,7 +27,6 @@ public final class PageOutBudget {
     }
 
     public void spend(long writtenBytes) {
-        messages--;
-        bytes -= writtenBytes;
+        outOfTime |= !jobs.hasTimeFor(1 + (int) (writtenBytes / TouchedEntries.BYTES_PER_ENTRY));
     }
 }

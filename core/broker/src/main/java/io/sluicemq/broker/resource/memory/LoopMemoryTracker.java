@@ -11,6 +11,8 @@ import io.sluicemq.base.resource.Holder;
 import io.sluicemq.broker.observe.metrics.LoopCounters;
 import io.sluicemq.broker.resource.container.MessageContainer;
 import java.util.Collection;
+import java.util.LinkedHashSet;
+import java.util.SequencedSet;
 import org.jspecify.annotations.Nullable;
 
 /** Accounts for one loop's message memory and reports it to the {@link MemoryBudget}. Owned by that loop. */
@@ -27,9 +29,11 @@ public final class LoopMemoryTracker {
     private final MemoryBudget budget;
     private final LoopCounters counters;
     private final MemoryHolderTracker holders;
-    private final PageOutScheduler pageOuts;
+    private final PageOutJob pageOuts;
     private final InputBudget input;
 
+    /** The queues that have yet to learn that memory is no longer low. */
+    private final SequencedSet<MessageContainer> recovering = new LinkedHashSet<>();
     private boolean tight;
     private boolean low;
     private boolean adjustScheduled;
@@ -50,7 +54,7 @@ public final class LoopMemoryTracker {
         this.counters = counters;
         this.alarms = alarms;
         this.holders = new MemoryHolderTracker(budget, loop, queues, this::notifyQueues, this::report);
-        this.pageOuts = new PageOutScheduler(loop);
+        this.pageOuts = new PageOutJob(loop);
         this.input = new InputBudget(loop, budget, counters);
     }
 
@@ -79,7 +83,7 @@ public final class LoopMemoryTracker {
         return holders;
     }
 
-    public PageOutScheduler pageOuts() {
+    public PageOutJob pageOuts() {
         return pageOuts;
     }
 
@@ -241,10 +245,16 @@ public final class LoopMemoryTracker {
             queues.forEach(MessageContainer::trimUnacked);
             pageOuts.addLargestFirst(queues);
         } else {
-            for (MessageContainer queue : queues.toArray(MessageContainer[]::new)) {
-                queue.onMemoryRecovered();
-            }
+            recovering.addAll(queues);
+            loop.jobs(Holder.BROKER).run(this::recoverNext);
         }
+    }
+
+    private boolean recoverNext() {
+        if (!recovering.isEmpty()) {
+            recovering.removeFirst().onMemoryRecovered();
+        }
+        return !recovering.isEmpty();
     }
 
     /** The bytes of ready messages that each queue may keep in memory before paging. */

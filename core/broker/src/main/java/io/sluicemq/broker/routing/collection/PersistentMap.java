@@ -1,6 +1,7 @@
 package io.sluicemq.broker.routing.collection;
 
 import io.sluicemq.base.KeyOrder;
+import io.sluicemq.base.TouchedEntries;
 import io.vavr.collection.TreeMap;
 import java.util.ArrayDeque;
 import java.util.Iterator;
@@ -129,6 +130,7 @@ public final class PersistentMap<K, V> implements Iterable<Map.Entry<K, V>> {
     }
 
     public PersistentMap<K, V> put(K key, V value) {
+        TouchedEntries.add(1);
         return new PersistentMap<>(put(root, 0, new Leaf(key.hashCode(), key, value)),
                 containsKey(key) ? size : size + 1);
     }
@@ -149,6 +151,7 @@ public final class PersistentMap<K, V> implements Iterable<Map.Entry<K, V>> {
     }
 
     public PersistentMap<K, V> remove(K key) {
+        TouchedEntries.add(1);
         return containsKey(key) ? new PersistentMap<>(remove(root, 0, key), size - 1) : this;
     }
 

@@ -2,20 +2,18 @@ package io.sluicemq.broker.routing.matching;
 
 import io.sluicemq.api.message.MessageFilter;
 import io.sluicemq.api.message.MessageProperties;
+import io.sluicemq.base.Jobs;
 import io.sluicemq.base.LoopOwned;
-import io.sluicemq.base.WorkScheduler;
+import io.sluicemq.base.TouchedEntries;
 import java.util.ArrayDeque;
-import java.util.ArrayList;
 import java.util.List;
 
-/** Evaluates many selectors for one message in turns of the loop's matching work, and records their results. */
+/** Evaluates many selectors for one message in a job, and records their results. */
 @LoopOwned
 public final class SlicedEvaluation {
 
     /** The most work that is done for a message without slicing it, which takes a few milliseconds. */
     public static final long MAX_IMMEDIATE_COST = 1 << 22;
-
-    private static final long TURN_COST = 1 << 18;
 
     private final MessageProperties properties;
     private final ArrayDeque<MessageFilter> remaining;
@@ -27,24 +25,19 @@ public final class SlicedEvaluation {
     }
 
     /** Runs {@code done} in a later task, once {@link MessageProperties#satisfy} has the result of every selector. */
-    public void start(WorkScheduler scheduler, Runnable done) {
-        List<MessageFilter> turn = new ArrayList<>();
-        long cost = 0;
-        while (cost < TURN_COST && !remaining.isEmpty()) {
-            turn.add(remaining.remove());
-            cost += turn.getLast().cost(properties);
-        }
-        scheduler.defer(cost, () -> {
-            turn.forEach(properties::evaluate);
-            if (remaining.isEmpty()) {
-                done.run();
-            } else {
-                start(scheduler, done);
+    public void start(Jobs jobs, Runnable done) {
+        jobs.submit(() -> {
+            if (remaining.poll() instanceof MessageFilter next) {
+                TouchedEntries.addBytes(next.cost(properties));
+                properties.evaluate(next);
+                return true;
             }
+            done.run();
+            return false;
         });
     }
 
-    /** Ends the evaluation after its current turn. */
+    /** Ends the evaluation with its next step. */
     public void cancel() {
         cancelled = true;
         remaining.clear();

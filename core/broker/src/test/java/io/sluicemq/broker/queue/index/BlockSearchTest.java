@@ -2,7 +2,9 @@ package io.sluicemq.broker.queue.index;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.sluicemq.base.Jobs;
 import io.sluicemq.base.Loop;
+import io.sluicemq.base.resource.Holder;
 import io.sluicemq.broker.queue.entry.QueueEntry;
 import io.sluicemq.testkit.ManualLoopGroup;
 import java.io.IOException;
@@ -36,6 +38,11 @@ class BlockSearchTest {
         long unreadable;
         int reads;
         int writes;
+
+        @Override
+        public Jobs jobs() {
+            return loop().jobs(Holder.BROKER);
+        }
 
         @Override
         public Loop loop() {

@@ -2,17 +2,17 @@ package io.sluicemq.broker.queue.index;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.sluicemq.base.Loop;
+import io.sluicemq.base.resource.Holder;
+import io.sluicemq.testkit.ManualLoop;
 import java.lang.reflect.InvocationHandler;
 import java.lang.reflect.Proxy;
-import java.util.ArrayDeque;
 import java.util.Objects;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
 class DiscardedIndexTest {
 
-    private final ArrayDeque<Runnable> tasks = new ArrayDeque<>();
+    private final ManualLoop loop = ManualLoop.single();
     private int writes;
 
     private static <T> T fake(Class<T> type, InvocationHandler handler) {
@@ -21,9 +21,8 @@ class DiscardedIndexTest {
 
     /** Returns a store that counts and refuses every write. */
     private IndexBlockStore store() {
-        Loop loop = fake(Loop.class, (_, _, arguments) -> tasks.add((Runnable) arguments[0]));
         return fake(IndexBlockStore.class, (_, method, _) -> switch (method.getName()) {
-            case "loop" -> loop;
+            case "jobs" -> loop.jobs(Holder.BROKER);
             case "leafEntries" -> 4;
             case "write" -> {
                 writes++;
@@ -40,12 +39,12 @@ class DiscardedIndexTest {
         for (int i = 1; i <= 100; i++) {
             index.append(8L * i, 1, 1, 1, Long.MAX_VALUE, null);
         }
-        index.trim(store(), () -> {});
+        loop.run(() -> index.trim(store(), () -> {}));
         if (discarded) {
             Objects.requireNonNull(index.stored()).takeAllAndStopStoring();
         }
 
-        tasks.remove().run();
+        loop.runAll();
 
         assertThat(writes).isEqualTo(discarded ? 0 : 1);
     }

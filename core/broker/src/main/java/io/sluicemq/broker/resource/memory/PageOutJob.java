@@ -1,7 +1,10 @@
 package io.sluicemq.broker.resource.memory;
 
+import io.sluicemq.base.Job;
+import io.sluicemq.base.Jobs;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
+import io.sluicemq.base.resource.Holder;
 import io.sluicemq.broker.resource.container.MessageContainer;
 import io.sluicemq.broker.resource.container.PageOutBudget;
 import java.util.Collection;
@@ -10,23 +13,24 @@ import java.util.LinkedHashSet;
 import java.util.SequencedSet;
 
 /**
- * Pages out one loop's queues that exceed their memory share, a bounded amount per iteration. Owned by that loop.
+ * Pages out one loop's queues that exceed their memory share. Its holder is the broker, because every
+ * virtual host may be waiting for that memory.
  *
  * <p>A queue that finds no journal capacity waits apart from the others, whose messages may need no write.
  *
  * <p>Invariant: while a queue is pending or waiting, a run is scheduled or a capacity event will follow.
  */
 @LoopOwned
-public final class PageOutScheduler implements Runnable {
+public final class PageOutJob implements Job {
 
-    private final Loop loop;
+    private final Jobs jobs;
     private final SequencedSet<MessageContainer> pending = new LinkedHashSet<>();
     private final SequencedSet<MessageContainer> awaitingJournal = new LinkedHashSet<>();
     private boolean scheduled;
     private boolean journalFull;
 
-    PageOutScheduler(Loop loop) {
-        this.loop = loop;
+    PageOutJob(Loop loop) {
+        this.jobs = loop.jobs(Holder.BROKER);
     }
 
     public void add(MessageContainer queue) {
@@ -55,15 +59,15 @@ public final class PageOutScheduler implements Runnable {
     private void schedule() {
         if (!scheduled && hasWork()) {
             scheduled = true;
-            loop.execute(this);
+            jobs.submit(this);
         }
     }
 
     @Override
-    public void run() {
+    public boolean step() {
         scheduled = false;
-        PageOutBudget slice = new PageOutBudget();
-        while (hasWork() && !slice.isExhausted()) {
+        PageOutBudget slice = new PageOutBudget(jobs);
+        while (hasWork() && !slice.isExhausted() && jobs.hasTime()) {
             SequencedSet<MessageContainer> queues = pending.isEmpty() ? awaitingJournal : pending;
             MessageContainer queue = queues.getFirst();
             // A queue at its share of the disk must not keep the others waiting. It is added again below its share.
@@ -76,5 +80,6 @@ public final class PageOutScheduler implements Runnable {
             }
         }
         schedule();
+        return false;
     }
 }

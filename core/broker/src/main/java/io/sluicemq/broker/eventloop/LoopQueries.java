@@ -1,6 +1,10 @@
 package io.sluicemq.broker.eventloop;
 
+import io.sluicemq.base.Job;
+import io.sluicemq.base.Jobs;
 import io.sluicemq.base.Loop;
+import io.sluicemq.base.TouchedEntries;
+import io.sluicemq.base.resource.Holder;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.Collection;
@@ -13,17 +17,10 @@ import java.util.function.Supplier;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
-/** Queries loop-owned state from any thread, one batch per iteration so that message traffic is not delayed. */
-public final class BatchedLoopQuery {
+/** Queries loop-owned state from any thread. A query of many items is a job, which visits one in each step. */
+public final class LoopQueries {
 
-    /** Batch sizes by kind of item. A batch of queues takes a few hundred microseconds. */
-    public static final int QUEUES = 256;
-
-    public static final int CONNECTIONS = 16;
-
-    public static final int CONSUMERS = 256;
-
-    private BatchedLoopQuery() {}
+    private LoopQueries() {}
 
     /** Starts work on a loop, and returns the future that the work must complete. */
     public static <T extends @Nullable Object> CompletableFuture<T> start(Loop loop,
@@ -44,20 +41,24 @@ public final class BatchedLoopQuery {
     }
 
     /** Queries items owned by {@code loop} and returns the non-null results in order. */
-    public static <S, T> CompletableFuture<List<T>> query(Loop loop, List<S> items, int batchSize,
-            Function<S, @Nullable T> query) {
+    public static <S, T> CompletableFuture<List<T>> query(Loop loop, List<S> items, Function<S, @Nullable T> query) {
+        return query(loop.jobs(Holder.BROKER), items, query);
+    }
+
+    /** Like {@link #query(Loop, List, Function)}, in the time of a given holder. */
+    public static <S, T> CompletableFuture<List<T>> query(Jobs jobs, List<S> items, Function<S, @Nullable T> query) {
         if (items.isEmpty()) {
             return CompletableFuture.completedFuture(List.of());
         }
         CompletableFuture<List<T>> results = new CompletableFuture<>();
-        loop.execute(new BatchTask<>(loop, items.iterator(), batchSize, query, new ArrayList<>(), results));
+        jobs.loop().execute(() -> jobs.submit(new QueryJob<>(items.iterator(), query, new ArrayList<>(), results)));
         return results;
     }
 
     /** Queries the items that {@code items} returns on the loop. */
-    public static <S, T> CompletableFuture<List<T>> queryAll(Loop loop, Supplier<Collection<S>> items, int batchSize,
+    public static <S, T> CompletableFuture<List<T>> queryAll(Loop loop, Supplier<Collection<S>> items,
             Function<S, @Nullable T> query) {
-        return query(loop, () -> List.copyOf(items.get())).thenCompose(all -> query(loop, all, batchSize, query));
+        return query(loop, () -> List.copyOf(items.get())).thenCompose(all -> query(loop, all, query));
     }
 
     /** Queries each loop once, and returns the results in the order of the loops. */
@@ -96,27 +97,25 @@ public final class BatchedLoopQuery {
         return CompletableFuture.allOf(parts.toArray(CompletableFuture<?>[]::new));
     }
 
-    private record BatchTask<S, T>(Loop loop, Iterator<S> items, int batchSize, Function<S, @Nullable T> query,
-            List<T> found, CompletableFuture<List<T>> results) implements Runnable {
-
+    private record QueryJob<S, T>(Iterator<S> items, Function<S, @Nullable T> query, List<T> found,
+            CompletableFuture<List<T>> results) implements Job {
         @Override
-        public void run() {
+        public boolean step() {
+            TouchedEntries.add(TouchedEntries.PER_OBJECT);
             try {
-                for (int left = batchSize; left > 0 && items.hasNext(); left--) {
-                    T result = query.apply(items.next());
-                    if (result != null) {
-                        found.add(result);
-                    }
+                T result = query.apply(items.next());
+                if (result != null) {
+                    found.add(result);
                 }
             } catch (RuntimeException | Error e) {
                 results.completeExceptionally(e);
-                return;
+                return false;
             }
             if (items.hasNext()) {
-                loop.execute(this);
-            } else {
-                results.complete(found);
+                return true;
             }
+            results.complete(found);
+            return false;
         }
     }
 }

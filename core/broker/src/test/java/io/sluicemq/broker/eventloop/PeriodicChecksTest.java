@@ -3,20 +3,24 @@ package io.sluicemq.broker.eventloop;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.sluicemq.api.admin.Counter;
+import io.sluicemq.base.Jobs;
+import io.sluicemq.base.LoopTimeScheduler;
+import io.sluicemq.base.resource.Holder;
 import io.sluicemq.broker.observe.metrics.LoopCounters;
 import io.sluicemq.testkit.ManualLoop;
 import io.sluicemq.testkit.ManualLoopGroup;
 import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.Test;
 
-class PeriodicTaskSchedulerTest {
+class PeriodicChecksTest {
 
     private static final long SECOND = TimeUnit.SECONDS.toNanos(1);
 
     private final ManualLoopGroup loops = new ManualLoopGroup(1);
     private final ManualLoop loop = loops.get(0);
     private final LoopCounters tally = new LoopCounters();
-    private final PeriodicTaskScheduler housekeeping = new PeriodicTaskScheduler(loop, tally);
+    private final PeriodicChecks housekeeping = new PeriodicChecks(loop, tally);
+    private final Jobs jobs = loop.jobs(Holder.BROKER);
     private int done;
 
     private void does(Runnable task) {
@@ -26,7 +30,7 @@ class PeriodicTaskSchedulerTest {
 
     @Test
     void shouldRunEachTaskOncePerPeriod() {
-        does(() -> housekeeping.schedule(2 * SECOND, "a", () -> done++));
+        does(() -> housekeeping.schedule(jobs, 2 * SECOND, "a", () -> done++));
         loops.advance(2 * SECOND - 1);
         assertThat(done).isZero();
         loops.advance(1);
@@ -40,11 +44,11 @@ class PeriodicTaskSchedulerTest {
         loops.expectFailures(0);
         int[] failed = new int[1];
         does(() -> {
-            housekeeping.schedule(SECOND, "bad", () -> {
+            housekeeping.schedule(jobs, SECOND, "bad", () -> {
                 failed[0]++;
                 throw new IllegalStateException("on purpose");
             });
-            housekeeping.schedule(SECOND, "good", () -> done++);
+            housekeeping.schedule(jobs, SECOND, "good", () -> done++);
         });
         loops.advance(10 * SECOND);
         assertThat(failed[0]).isEqualTo(10);
@@ -54,12 +58,12 @@ class PeriodicTaskSchedulerTest {
 
     @Test
     void shouldBoundTasksPerIteration() {
-        int things = 10 * PeriodicTaskScheduler.BATCH_SIZE;
+        int things = 10_000;
         int[] most = new int[1];
         int[] inTurn = new int[1];
         does(() -> {
             for (int i = 0; i < things; i++) {
-                housekeeping.schedule(SECOND, i, () -> {
+                housekeeping.schedule(jobs, SECOND, i, () -> {
                     done++;
                     if (inTurn[0]++ == 0) {
                         loop.atIterationEnd(() -> {
@@ -72,12 +76,12 @@ class PeriodicTaskSchedulerTest {
         });
         loops.advance(SECOND);
         assertThat(done).isEqualTo(things);
-        assertThat(most[0]).isLessThanOrEqualTo(PeriodicTaskScheduler.BATCH_SIZE);
+        assertThat(most[0]).isLessThanOrEqualTo(LoopTimeScheduler.DIRECT_ENTRIES);
     }
 
     @Test
     void shouldLetATaskCancelItself() {
-        does(() -> housekeeping.schedule(SECOND, "a", () -> {
+        does(() -> housekeeping.schedule(jobs, SECOND, "a", () -> {
             done++;
             housekeeping.cancel("a");
         }));
@@ -88,18 +92,18 @@ class PeriodicTaskSchedulerTest {
 
     @Test
     void shouldChangeThePeriod() {
-        does(() -> housekeeping.schedule(SECOND, "a", () -> done++));
-        does(() -> housekeeping.schedule(5 * SECOND, "a", () -> done += 100));
+        does(() -> housekeeping.schedule(jobs, SECOND, "a", () -> done++));
+        does(() -> housekeeping.schedule(jobs, 5 * SECOND, "a", () -> done += 100));
         loops.advance(10 * SECOND);
         assertThat(done).isEqualTo(200);
     }
 
     @Test
-    void shouldKeepOneTimerWhenTasksCancelThemselves() {
+    void shouldKeepNoTimersOfTasksThatCancelThemselves() {
         does(() -> {
-            for (int i = 0; i < 2 * PeriodicTaskScheduler.BATCH_SIZE; i++) {
+            for (int i = 0; i < 128; i++) {
                 int subject = i;
-                housekeeping.schedule(SECOND, subject, () -> {
+                housekeeping.schedule(jobs, SECOND, subject, () -> {
                     done++;
                     if (subject % 40 == 0) {
                         housekeeping.cancel(subject);
@@ -109,8 +113,8 @@ class PeriodicTaskSchedulerTest {
         });
         for (int i = 0; i < 5; i++) {
             loops.advance(SECOND);
-            assertThat(loop.pendingTimers()).isEqualTo(1);
+            assertThat(loop.pendingTimers()).isEqualTo(128 - 4);
         }
-        assertThat(done).isEqualTo(5 * 2 * PeriodicTaskScheduler.BATCH_SIZE - 4 * 4);
+        assertThat(done).isEqualTo(5 * 128 - 4 * 4);
     }
 }
