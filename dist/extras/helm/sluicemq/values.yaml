@@ -45,7 +45,7 @@ persistence:
   # If empty, the default class is used.
   storageClass: ""
 
-# The heap is at most half of the memory limit.
+# The broker fits its heap, buffers and threads into the memory limit. Allow at least 256Mi, or 512Mi for a cluster node.
 resources:
   requests: {cpu: 500m, memory: 1Gi}
   limits: {memory: 1Gi}

@@ -209,6 +209,24 @@ class ArchiveIT {
         assertThat(serveFlags("-Xmx32m")).contains("-XX:MaxHeapSize=33554432").doesNotContain("G1Expand");
     }
 
+    @Test
+    void shouldApplyTheMemoryPlan() throws Exception {
+        assertThat(serveFlags("-XX:MaxRAM=512m -XX:ActiveProcessorCount=64")).contains("-XX:ActiveProcessorCount=4 ",
+                "-XX:MaxHeapSize=" + (192 << 20), "-XX:MaxDirectMemorySize=" + (110 << 20), "-XX:CICompilerCount=2 ");
+        assertThat(serveFlags("-XX:MaxRAM=512m -Xms224m")).contains("-XX:MaxHeapSize=" + (224 << 20));
+        Files.writeString(elsewhere.resolve("jvm.options"), "-XX:MaxRAM=512m # -Xmx1g\n-XX:MaxRAMPercentage=25\n");
+        assertThat(serveFlags("@jvm.options")).contains("-XX:MaxHeapSize=" + (128 << 20));
+    }
+
+    @Test
+    void shouldExitWithTwoIfTheMemoryPlanDoesNotFit() throws Exception {
+        ScriptRunner.Result result = ScriptRunner.run(elsewhere,
+                Map.of("JAVA_HOME", JAVA, "SLUICEMQ_JAVA_OPTS", "-XX:MaxRAM=128m"), script(), "serve");
+        assertThat(result.exitCode()).isEqualTo(2);
+        assertThat(result.err()).containsExactly("sluicemq: the container or machine has 128 MiB of memory:"
+                + " expected at least 256 MiB for a single broker");
+    }
+
     private static String serveFlags(String options) throws Exception {
         Map<String, String> environment =
                 Map.of("JAVA_HOME", JAVA, "JAVA_OPTS", options + " -XX:+PrintCommandLineFlags --dry-run");

@@ -321,6 +321,8 @@ class BrokerCommandsIT {
         InProcessCli.Result status = shell.runOk("status");
 
         assertThat(status.lines().getFirst()).matches("SluiceMQ \\S+ at http://127\\.0\\.0\\.1:\\d+: healthy");
+        assertThat(status.lines()).anyMatch(line -> line.startsWith("  memory plan: "))
+                .anyMatch(line -> line.matches("    heap .*, direct .*, kernel .*"));
         assertThat(shell.runOk("status", "-o", "json").json().path("healthy").asBoolean()).isTrue();
         assertThat(shell.runOk("status", "--quiet").out()).isEmpty();
     }

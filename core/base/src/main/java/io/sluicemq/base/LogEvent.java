@@ -17,7 +17,7 @@ public enum LogEvent {
     // ---- 1: server and configuration
 
     BROKER_STARTED(1001, Level.INFO,
-            "The standalone broker started. Shows its version, Java version and resource limits.",
+            "The standalone broker started. Shows its version, Java version, resource limits and memory plan.",
             "None. Check that the memory limit and virtual hosts are as intended."),
     BROKER_STOPPING(1002, Level.INFO,
             "The broker is shutting down after SIGTERM, Ctrl-C or a journal failure.", "None."),
@@ -73,7 +73,7 @@ public enum LogEvent {
             "Check the open file limit (`ulimit -n`)."),
     CONNECTION_OUT_OF_MEMORY(2005, Level.WARN,
             "A connection was closed because the broker ran out of memory. At most ten lines per 10 s.",
-            "Raise `-XX:MaxDirectMemorySize` or the heap, or allow fewer connections."),
+            "Give the process more memory, or allow fewer connections."),
     CONNECTIONS_ABORTED(2006, Level.INFO,
             "Connections were aborted because they did not close within the shutdown timeout.",
             "None. Their clients see a lost connection."),
@@ -82,7 +82,7 @@ public enum LogEvent {
             "Look for a client that leaks connections, or raise the open file limit (`ulimit -n`)."),
     DIRECT_MEMORY_LIMIT(2008, Level.WARN,
             "A stalled connection was closed because its user has used its share of direct memory. At most one line per 10 s.",
-            "Look for clients that do not read, or raise `-XX:MaxDirectMemorySize`, which defaults to the heap size."),
+            "Look for clients that do not read, or give the process more memory. `sluicemq status` shows its plan."),
     ORIGIN_REFUSED(2050, Level.WARN,
             "A web page tried to open a WebSocket, and its origin is not allowed. At most one line per 10 s.",
             "If the page is yours, add its origin to `websocket-origins`."),

@@ -1,20 +1,18 @@
 package io.sluicemq.datadir;
 
+import io.sluicemq.base.ProcessMemoryPlan;
 import io.sluicemq.store.JournalOptions;
 import io.sluicemq.transport.SocketBudget;
 
-/** The division of the JVM's direct memory between the journal and the sockets, in bytes. */
+/** The division of the process's direct memory between the journal and the sockets, in bytes. */
 public record DirectMemoryPlan(long limitBytes) {
-
-    /** Enough for two buffers of the journal and two chunks of Netty's pool. */
-    public static final long MIN_BYTES = 24L << 20;
 
     /** For the journal's readers, checkpoints and the HTTP server. */
     private static final long FIXED_BYTES = 4L << 20;
 
-    /** Uses {@code -XX:MaxDirectMemorySize}, which defaults to the size of the heap. */
-    public static DirectMemoryPlan ofProcess() {
-        return new DirectMemoryPlan(SocketBudget.maxDirectMemory());
+    /** Uses the plan's direct memory, unless a system property gives Netty less. */
+    public static DirectMemoryPlan of(ProcessMemoryPlan process) {
+        return new DirectMemoryPlan(Math.min(process.directBytes(), SocketBudget.maxDirectMemory()));
     }
 
     /** Returns the number of append buffers, which take at most a quarter unless that is less than two. */

@@ -4,6 +4,8 @@ import io.sluicemq.api.message.BodyStore;
 import io.sluicemq.base.CountFormat;
 import io.sluicemq.base.FileErrorFormatter;
 import io.sluicemq.base.LogEvent;
+import io.sluicemq.base.ProcessLimits;
+import io.sluicemq.base.ProcessMemoryPlan;
 import io.sluicemq.broker.engine.RecoveredBrokerState;
 import io.sluicemq.cluster.ClusterDirectory;
 import io.sluicemq.metadata.config.LimitsConfig;
@@ -61,7 +63,7 @@ public final class JournalLoader {
         } catch (IOException e) {
             throw new DataDirectoryException(prefix + FileErrorFormatter.describe(e), e);
         }
-        RecoveredBrokerState store = open(dir, new FileSystemDisk(path), config);
+        RecoveredBrokerState store = open(dir, new FileSystemDisk(path), config, false);
         try {
             dir.raiseFormat(); // after recovery, so that the older release can still use a journal that was refused
             if (!dir.isTemporary() && Files.notExists(marker)) {
@@ -75,13 +77,19 @@ public final class JournalLoader {
         return store;
     }
 
-    /** Opens and recovers the journal through {@code disk}, which may replicate the directory. */
+    /** Opens and recovers the journal of a cluster node through {@code disk}, which replicates the directory. */
     public static RecoveredBrokerState open(DataDirectory dir, Disk disk, ServerConfig config)
+            throws DataDirectoryException {
+        return open(dir, disk, config, true);
+    }
+
+    private static RecoveredBrokerState open(DataDirectory dir, Disk disk, ServerConfig config, boolean clustered)
             throws DataDirectoryException {
         Path path = dir.path().resolve(DataDirectory.JOURNAL_DIRECTORY);
         String prefix = "cannot use the journal in " + path + ": ";
         long startNanos = System.nanoTime();
-        JournalOptions options = options(config.storage(), config.limits());
+        var memory = new ProcessMemoryPlan(ProcessLimits.current(), config.ioThreads(), clustered);
+        JournalOptions options = options(config.storage(), config.limits(), DirectMemoryPlan.of(memory));
         if (dir.isTemporary()) {
             options = options.withSync(new SyncMode.Os())
                     .withSegmentBytes(Math.min(options.segmentBytes(), MAX_TEMPORARY_SEGMENT_BYTES));
@@ -115,7 +123,7 @@ public final class JournalLoader {
                 || new FileSystemDisk(journal).list().stream().allMatch(each -> each.name().equals("lost+found"));
     }
 
-    private static JournalOptions options(StorageConfig config, LimitsConfig limits) {
+    private static JournalOptions options(StorageConfig config, LimitsConfig limits, DirectMemoryPlan memory) {
         SyncMode sync =
                 switch (config.sync()) {
                     case "always" -> new SyncMode.Always();
@@ -124,7 +132,7 @@ public final class JournalLoader {
                     default -> throw new IllegalArgumentException("unknown storage.sync mode: " + config.sync());
                 };
         return JournalOptions.defaults()
-                .withBuffers(DirectMemoryPlan.ofProcess().journalBuffers(), JournalOptions.defaults().bufferBytes())
+                .withBuffers(memory.journalBuffers(), JournalOptions.defaults().bufferBytes())
                 .withSync(sync)
                 .withSegmentBytes(config.segmentSize())
                 .withDiskFreeLimitBytes(config.diskFreeLimit())

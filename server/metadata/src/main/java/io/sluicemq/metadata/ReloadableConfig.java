@@ -3,6 +3,8 @@ package io.sluicemq.metadata;
 import io.sluicemq.api.link.LinkConfig;
 import io.sluicemq.api.link.LinkTlsConfig;
 import io.sluicemq.base.ImmutableCopy;
+import io.sluicemq.base.ProcessLimits;
+import io.sluicemq.base.ProcessMemoryPlan;
 import io.sluicemq.base.option.ConfigLocation;
 import io.sluicemq.base.option.ConfigProblem;
 import io.sluicemq.base.option.ConfigSection;
@@ -84,6 +86,10 @@ public record ReloadableConfig(
         /** Returns the shards that the configuration chooses for new virtual hosts. */
         Map<String, String> placements() {
             return shards == null ? Map.of() : shards.placements();
+        }
+
+        public ProcessMemoryPlan memoryPlan() {
+            return new ProcessMemoryPlan(ProcessLimits.current(), config.ioThreads(), cluster != null);
         }
 
         /** Null for plain HTTP. */

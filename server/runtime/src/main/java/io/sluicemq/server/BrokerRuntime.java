@@ -9,6 +9,7 @@ import io.sluicemq.api.admin.VirtualHostMetadata;
 import io.sluicemq.api.blocking.BlockingEpisodes;
 import io.sluicemq.api.link.LinkAdmin;
 import io.sluicemq.base.LogEvent;
+import io.sluicemq.base.ProcessMemoryPlan;
 import io.sluicemq.base.TaskFailureHandler;
 import io.sluicemq.base.option.HostPort;
 import io.sluicemq.base.resource.ResourceRegistry;
@@ -138,6 +139,10 @@ final class BrokerRuntime {
         users().authenticator().external()
                 .configure(loaded.identityProviders(), () -> effectiveConfig().virtualHosts());
         management.onUsersChanged();
+    }
+
+    ProcessMemoryPlan memoryPlan() {
+        return started.memoryPlan();
     }
 
     /** The configuration from which the next engine is built. */

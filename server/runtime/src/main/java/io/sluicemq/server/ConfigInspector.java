@@ -85,7 +85,7 @@ public final class ConfigInspector {
 
     private static int read(ServeOptions options, PrintWriter err, Consumer<ReloadableConfig.LoadedConfig> action) {
         try {
-            action.accept(StandaloneServer.source(options).read());
+            action.accept(StandaloneServer.readIfFits(options));
             return 0;
         } catch (ConfigException e) {
             return e.report(err);

@@ -32,6 +32,7 @@ import io.sluicemq.api.users.UserView;
 import io.sluicemq.base.AuditLogger;
 import io.sluicemq.base.LogEvent;
 import io.sluicemq.base.Loop;
+import io.sluicemq.base.ProcessMemoryPlan;
 import io.sluicemq.base.resource.ResourceUsage;
 import io.sluicemq.metadata.LocalProvisioningAdmin;
 import io.sluicemq.metadata.config.format.ConfigException;
@@ -98,6 +99,11 @@ final class LocalServerAdmin implements ServerAdmin {
     @Override
     public long startedMillis() {
         return startedMillis;
+    }
+
+    @Override
+    public ProcessMemoryPlan memoryPlan() {
+        return broker.memoryPlan();
     }
 
     @Override

@@ -1,6 +1,7 @@
 package io.sluicemq.server;
 
 import com.sun.management.UnixOperatingSystemMXBean;
+import io.sluicemq.base.ProcessMemoryPlan;
 import io.sluicemq.datadir.DirectMemoryPlan;
 import io.sluicemq.metadata.ReloadableConfig;
 import io.sluicemq.metadata.config.ServerConfig;
@@ -25,10 +26,10 @@ record NetworkPlan(SocketBudget.Limits sockets, int httpConnections) {
     static NetworkPlan ofProcess(ReloadableConfig.LoadedConfig loaded) {
         ServerConfig config = loaded.config();
         boolean clustered = loaded.cluster() != null;
-        DirectMemoryPlan memory = DirectMemoryPlan.ofProcess();
-        if (memory.limitBytes() < DirectMemoryPlan.MIN_BYTES) {
+        DirectMemoryPlan memory = DirectMemoryPlan.of(loaded.memoryPlan());
+        if (memory.limitBytes() < ProcessMemoryPlan.MIN_DIRECT_BYTES) {
             throw new StartupException("direct memory is limited to " + (memory.limitBytes() >> 20)
-                    + " MiB, but the broker needs at least " + (DirectMemoryPlan.MIN_BYTES >> 20)
+                    + " MiB, but the broker needs at least " + (ProcessMemoryPlan.MIN_DIRECT_BYTES >> 20)
                     + " MiB (raise -XX:MaxDirectMemorySize)", null);
         }
         int available = availableDescriptors(RESERVED_DESCRIPTORS + DESCRIPTORS_PER_LOOP * config.ioThreads()

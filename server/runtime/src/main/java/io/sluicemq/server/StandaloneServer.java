@@ -106,11 +106,10 @@ public final class StandaloneServer {
     }
 
     private int run() {
-        ServerConfig config;
+        ReloadableConfig.LoadedConfig loaded;
         InternalBroker broker;
         try {
-            ReloadableConfig.LoadedConfig loaded = source(options).read();
-            config = loaded.config();
+            loaded = readIfFits(options);
             broker = InternalBroker.start(loaded, hook);
         } catch (ConfigException e) {
             return e.report(err);
@@ -124,8 +123,9 @@ public final class StandaloneServer {
                 .addShutdownHook(new Thread(() -> Runtime.getRuntime().halt(stop(broker)), "sluicemq-exit"));
         SighupHandler.install(() -> reload(broker));
         LogEvent.BROKER_STARTED.log(LOG,
-                "{}", startLine(broker.settings().current().effective(),
-                        broker.users().list().stream().map(UserView::name).toList()));
+                "{}; {}", startLine(broker.settings().current().effective(),
+                        broker.users().list().stream().map(UserView::name).toList()),
+                loaded.memoryPlan().describe());
         err.flush();
         out.println(readyLine(broker, ManagementFactory.getRuntimeMXBean().getUptime()));
         if (hook != null) {
@@ -133,11 +133,25 @@ public final class StandaloneServer {
         }
         out.flush();
         HeapTrimmer.install();
-        return awaitFailure(broker, config.limits().messageMemory());
+        return awaitFailure(broker, loaded.config().limits().messageMemory());
     }
 
     /** The source reported for options such as {@code --port}, so that their errors start with the command name. */
     static final ConfigLocation OPTIONS = ConfigLocation.of("sluicemq");
+
+    /**
+     * Reads the configuration of a broker that owns its process. An embedded broker is never refused, because its
+     * application has chosen the heap.
+     *
+     * @throws ConfigException also if the process does not fit its container
+     */
+    static ReloadableConfig.LoadedConfig readIfFits(ServeOptions options) throws ConfigException {
+        ReloadableConfig.LoadedConfig loaded = source(options).read();
+        if (!loaded.memoryPlan().fits()) {
+            throw new ConfigException(List.of(ConfigProblem.of(OPTIONS, "", loaded.memoryPlan().describeShortage())));
+        }
+        return loaded;
+    }
 
     static ReloadableConfig source(ServeOptions options) {
         InternalBrokerBuilder builder = new InternalBrokerBuilder(OPTIONS, "--");

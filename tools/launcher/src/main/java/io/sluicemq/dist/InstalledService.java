@@ -28,7 +28,8 @@ record InstalledService(Path root) {
     private static final Pattern ASSIGNMENT = Pattern.compile("\\s*(\\w+)\\s*=\\s*([\"']?)(.*?)\\2\\s*");
 
     /** The options that decide whether the memory limits are valid. Others, such as a JMX port, suit only the broker. */
-    private static final Pattern MEMORY_OPTION = Pattern.compile("-Xmx.*|-XX:Max(RAM|HeapSize|DirectMemorySize).*");
+    private static final Pattern MEMORY_OPTION =
+            Pattern.compile("-Xmx.*|-XX:(Max(RAM|HeapSize|DirectMemorySize)|ActiveProcessorCount).*");
 
     /** Returns null unless this program is the package's, so an archive or a checkout never changes the service. */
     static @Nullable InstalledService find() {

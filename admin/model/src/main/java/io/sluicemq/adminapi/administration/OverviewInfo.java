@@ -24,7 +24,8 @@ public record OverviewInfo(
         String erlangFullVersion, String ratesMode, boolean disableStats, String defaultQueueType,
         String managementVersion, String clusterName, @Merge(Merge.Rule.ANY) boolean clustered, String node,
         long started, long uptime, ObjectTotals objectTotals, QueueTotals queueTotals, MessageStats messageStats,
-        MessageMemory memory, @Merge(Merge.Rule.PER_SHARD) @Nullable AlarmInfo resourceAlarm,
+        MessageMemory memory, MemoryPlanInfo memoryPlan,
+        @Merge(Merge.Rule.PER_SHARD) @Nullable AlarmInfo resourceAlarm,
         @Merge(Merge.Rule.SUM) int blockedLinks, @Merge(Merge.Rule.SUM) int incidents,
         @Omitted @Nullable StandbyInfo standby,
         @Merge(Merge.Rule.SUM) Map<String, Long> counters, @Merge(Merge.Rule.FIRST) List<LoopInfo> loops,
@@ -39,6 +40,16 @@ public record OverviewInfo(
 
     @Merge(Merge.Rule.SUM)
     public record MessageMemory(long messageBytes, long messageLimitBytes) {}
+
+    /**
+     * The division of the memory of the responding broker's container or machine.
+     *
+     * @param kernelBytes what the process leaves for socket buffers and the page cache
+     * @param processors the processors by which the thread pools are sized
+     */
+    @Merge(Merge.Rule.FIRST)
+    public record MemoryPlanInfo(long totalBytes, long heapBytes, long directBytes, long threadBytes,
+            long replicationBytes, long jvmBytes, long kernelBytes, int processors, int loops) {}
 
     public record StandbyInfo(
             @Merge(Merge.Rule.ANY) boolean fenced, @Merge(Merge.Rule.ANY) boolean missing,

@@ -8,6 +8,7 @@ import io.sluicemq.api.shard.ShardAdmin;
 import io.sluicemq.api.shard.ShardNetwork;
 import io.sluicemq.api.users.IdentityProviderStatus;
 import io.sluicemq.api.users.UserDirectory;
+import io.sluicemq.base.ProcessMemoryPlan;
 import io.sluicemq.base.resource.ResourceUsage;
 import java.time.Instant;
 import java.util.List;
@@ -27,6 +28,9 @@ public interface ServerAdmin {
 
     /** Returns the start time in epoch milliseconds. */
     long startedMillis();
+
+    /** Returns the division of the memory that was planned at the start. */
+    ProcessMemoryPlan memoryPlan();
 
     List<ListenerView> listeners();
 

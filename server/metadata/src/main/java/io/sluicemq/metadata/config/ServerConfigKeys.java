@@ -1,5 +1,7 @@
 package io.sluicemq.metadata.config;
 
+import io.sluicemq.base.ProcessLimits;
+import io.sluicemq.base.ProcessMemoryPlan;
 import io.sluicemq.base.option.ConfigEntry;
 import io.sluicemq.base.option.ConfigSection;
 import io.sluicemq.base.option.NameOptionType;
@@ -36,9 +38,10 @@ public final class ServerConfigKeys {
     public static final Option<Integer> IO_THREADS = Option.of(
             "io-threads",
             OptionType.INT,
-            "Number of event loop threads that serve connections and queues.")
+            "Number of event loop threads that serve connections and queues."
+                    + " The default counts only the processors for which the memory suffices.")
             .between(1, 1024)
-            .defaultsTo(() -> Runtime.getRuntime().availableProcessors(), "one per processor")
+            .defaultsTo(() -> ProcessMemoryPlan.of(ProcessLimits.current()).loops(), "one per processor")
             .example("4");
 
     public static final Option<Duration> MAX_READ_DELAY = Option.of(

@@ -16,6 +16,8 @@ import io.sluicemq.api.producer.UncooperativeProducerAction;
 import io.sluicemq.api.topology.DeadLetterSettings;
 import io.sluicemq.api.topology.RedeliveryBackoff;
 import io.sluicemq.api.users.UserLimits;
+import io.sluicemq.base.ProcessLimits;
+import io.sluicemq.base.ProcessMemoryPlan;
 import io.sluicemq.base.option.ConfigProblem;
 import io.sluicemq.base.option.ConfigValues;
 import io.sluicemq.base.option.HostPort;
@@ -74,7 +76,7 @@ class ServerConfigTest {
 
         assertThat(config.data()).isNull();
         assertThat(config.maxReadDelay()).isEqualTo(Duration.ofMillis(1));
-        assertThat(config.ioThreads()).isEqualTo(Runtime.getRuntime().availableProcessors());
+        assertThat(config.ioThreads()).isEqualTo(ProcessMemoryPlan.of(ProcessLimits.current()).loops());
         assertThat(config.anonymousLogin()).isFalse();
         assertThat(config.listeners())
                 .containsExactly(

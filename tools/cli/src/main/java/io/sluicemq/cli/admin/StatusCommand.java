@@ -90,15 +90,15 @@ public final class StatusCommand extends BrokerCommand {
             boolean healthy, String url, String version, List<String> problems, long uptimeMillis,
             OverviewInfo.@Nullable MessageMemory memory, OverviewInfo.@Nullable ObjectTotals totals,
             OverviewInfo.@Nullable QueueTotals messages, @Nullable MessageStats rates,
-            @Nullable List<OverviewInfo.LoopInfo> loops) {}
+            @Nullable List<OverviewInfo.LoopInfo> loops, OverviewInfo.@Nullable MemoryPlanInfo memoryPlan) {}
 
     private static Summary summary(HttpApiClient api, @Nullable OverviewInfo overview, List<String> problems) {
         return overview == null
-                ? new Summary(problems.isEmpty(), api.location(), "", problems, 0, null, null, null, null, null)
+                ? new Summary(problems.isEmpty(), api.location(), "", problems, 0, null, null, null, null, null, null)
                 : new Summary(problems.isEmpty(), api.location(), overview.productVersion(), problems,
                         overview.uptime(),
                         overview.memory(), overview.objectTotals(), overview.queueTotals(), overview.messageStats(),
-                        overview.loops());
+                        overview.loops(), overview.memoryPlan());
     }
 
     private static List<String> lines(HttpApiClient api, @Nullable OverviewInfo overview, List<String> problems) {
@@ -122,6 +122,14 @@ public final class StatusCommand extends BrokerCommand {
                 + CellFormat.rate(overview.messageStats().deliverGetDetails()) + "/s");
         lines.add("  message memory: " + CellFormat.bytes(overview.memory().messageBytes()) + " of "
                 + CellFormat.bytes(overview.memory().messageLimitBytes()));
+        OverviewInfo.MemoryPlanInfo plan = overview.memoryPlan();
+        lines.add("  memory plan: " + CellFormat.bytes(plan.totalBytes()) + ", "
+                + UnitFormat.count(plan.loops(), "event loop") + ", threads for "
+                + UnitFormat.count(plan.processors(), "processor"));
+        lines.add("    heap " + CellFormat.bytes(plan.heapBytes()) + ", direct " + CellFormat.bytes(plan.directBytes())
+                + ", threads " + CellFormat.bytes(plan.threadBytes())
+                + ", replication " + CellFormat.bytes(plan.replicationBytes())
+                + ", JVM " + CellFormat.bytes(plan.jvmBytes()) + ", kernel " + CellFormat.bytes(plan.kernelBytes()));
         long parked = counter(overview, Counter.PARKED_MESSAGES);
         if (parked > 0) {
             lines.add("  " + UnitFormat.count(parked, "message") + " blocked by address limits; see 'sluicemq why'");

@@ -82,7 +82,7 @@ class UnexpectedResponseIT {
         responses.add(
                 "{\"status\": \"not ready\", \"reasons\": [{\"reason\": \"journal-full\", \"text\": \"no room\"}]}");
         responses.add("""
-                {"product_version": "1", "object_totals": {}, "queue_totals": {}, "memory": {},
+                {"product_version": "1", "object_totals": {}, "queue_totals": {}, "memory": {}, "memory_plan": {},
                  "message_stats": {"publish_details": {}, "deliver_get_details": {}},
                  "resource_alarm": {"reason": "the disk is full", "since_ms": 4200, "blocked": "all producers"},
                  "loops": [{"index": 1, "lagNanos": 3000000000}],

@@ -24,6 +24,7 @@ import io.sluicemq.api.link.LinkState;
 import io.sluicemq.api.shard.Placement;
 import io.sluicemq.api.topology.TopologyOperations.ExchangeSpec;
 import io.sluicemq.base.ImmutableCopy;
+import io.sluicemq.base.ProcessMemoryPlan;
 import io.sluicemq.management.http.route.ApiRequest;
 import io.sluicemq.management.http.route.HttpRoute;
 import io.sluicemq.management.http.route.RouteRole;
@@ -115,6 +116,7 @@ public record BrokerHttpRoutes(BrokerAdmin broker, BrokerSnapshotCache snapshots
                 new OverviewInfo.QueueTotals(ready + unsettled + delayed, ready, unsettled, delayed),
                 MessageStats.of(overview.rates()),
                 new OverviewInfo.MessageMemory(overview.memoryBytes(), overview.memoryLimitBytes()),
+                memoryPlan(server.memoryPlan()),
                 overview.resourceAlarm().map(AlarmInfo::of).orElse(null), blockedLinks(call),
                 (int) incidents,
                 server.standby().map(BrokerHttpRoutes::standby).orElse(null), byKey,
@@ -127,6 +129,12 @@ public record BrokerHttpRoutes(BrokerAdmin broker, BrokerSnapshotCache snapshots
                                 each.port(), ListenerProtocol.labels(each.protocols())))
                         .toList(),
                 ExchangeSpec.TYPES.stream().map(type -> new OverviewInfo.ExchangeTypeInfo(type, true)).toList(), null);
+    }
+
+    private static OverviewInfo.MemoryPlanInfo memoryPlan(ProcessMemoryPlan plan) {
+        return new OverviewInfo.MemoryPlanInfo(plan.limits().totalBytes(), plan.limits().heapBytes(),
+                plan.directBytes(), plan.threadBytes(), plan.replicationBytes(), plan.jvmBytes(), plan.kernelBytes(),
+                plan.processors(), plan.loops());
     }
 
     /** A link that is down and has no queues counts once. */
