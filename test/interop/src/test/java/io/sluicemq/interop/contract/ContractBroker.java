@@ -7,6 +7,7 @@ import io.sluicemq.security.HashedPassword;
 import io.sluicemq.server.AddressOptions;
 import io.sluicemq.server.AddressOptionsYaml;
 import io.sluicemq.server.InternalBroker;
+import io.sluicemq.server.InternalBrokerBuilder;
 import io.sluicemq.testkit.FileTrees;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -70,9 +71,16 @@ final class ContractBroker implements AutoCloseable {
 
     private void start() throws IOException, TimeoutException {
         Path file = Files.writeString(directory.resolve("sluicemq.yaml"), CONFIGURATION);
-        single = shards == null ? EmbeddedBroker.start(directory.resolve("data"), each -> each.config(file)) : null;
+        single = shards == null
+                ? EmbeddedBroker.start(directory.resolve("data"), each -> withLoops(each.config(file)))
+                : null;
         server = shards == null ? single.server() : shards.broker(SHARDS[0]);
         admin = RabbitMqContractDriver.open(port(), USER, PASSWORD).createChannel();
+    }
+
+    private static InternalBrokerBuilder withLoops(InternalBrokerBuilder builder) {
+        String loops = System.getProperty("contract.loops");
+        return loops == null ? builder : builder.ioThreads(Integer.parseInt(loops));
     }
 
     private void stop() {
