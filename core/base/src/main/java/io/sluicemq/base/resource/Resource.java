@@ -36,6 +36,10 @@ public enum Resource {
 
     DISK(Unit.BYTES, "disk space", "messages that need the disk are blocked"),
 
+    WORKER_DISK(Unit.BYTES, "the workers' reserve of disk space", "sends beyond a share wait for acknowledgements"),
+
+    WORKER_MEMORY(Unit.BYTES, "the workers' reserve of memory", "sends beyond a share wait for acknowledgements"),
+
     JOURNAL_RESERVE(Unit.BYTES, "the journal's reserve",
             "new durable definitions, session state and XA branches are refused"),
 

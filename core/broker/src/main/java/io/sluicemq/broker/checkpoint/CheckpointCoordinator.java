@@ -60,6 +60,10 @@ public final class CheckpointCoordinator {
     private static final long RETRY_BYTES = 16L << 20;
     /** Minimum interval between checkpoints that reclaim space on a full disk. */
     private static final long DISK_FULL_DELAY_NANOS = TimeUnit.MILLISECONDS.toNanos(100);
+    /** The same interval just before the journal is full. Workers can rewrite the rest faster than the longer one frees it. */
+    private static final long NEARLY_FULL_DELAY_NANOS = TimeUnit.MILLISECONDS.toNanos(10);
+    private static final int NEARLY_FULL_DIVISOR = 8;
+
     /** Several per segment, because deleting a segment needs two checkpoints after its end. */
     private static final int CHECKPOINTS_PER_SEGMENT = 8;
 
@@ -204,6 +208,10 @@ public final class CheckpointCoordinator {
             reclaimTimer.cancel();
         }
         reclaimsPromptly = prompt;
+        if (prompt && !reclaimTimer.isPending() && journal.state().kind() == JournalState.Kind.OPEN
+                && journal.space().writableBytes() < journal.space().capacityBytes() / NEARLY_FULL_DIVISOR) {
+            reclaimTimer.start(NEARLY_FULL_DELAY_NANOS, this::reclaimSpace);
+        }
         long wait = prompt ? DISK_FULL_DELAY_NANOS : nextReclaimNanos - home.nanoTime();
         reclaimTimer.start(Math.max(DISK_FULL_DELAY_NANOS, wait), this::reclaimSpace);
     }

@@ -143,7 +143,8 @@ public final class BrokerEngine implements LinkBroker {
         List<LoopTimeScheduler> times = Stream.of(contexts).map(context -> context.tasks().time()).toList();
         resources().register(Resource.EVENT_LOOP_TIME, () -> LoopTimeScheduler.usageOf(times));
         this.diskShares =
-                new DiskShareMonitor(journal, Arrays.stream(contexts).map(each -> each.storage().disk()).toList());
+                new DiskShareMonitor(journal, Arrays.stream(contexts).map(each -> each.storage().disk()).toList(),
+                        memory.workers());
         memory.resources().register(Resource.DISK, diskShares::usage);
         memory.resources().register(Resource.JOURNAL_RESERVE, reserve::usage);
         queueIds.add(1 + store.recovery().highestQueueId());

@@ -230,7 +230,7 @@ final class QueueJournalAdapter implements QueueJournal {
 
     private long pageOut(Message message, boolean retries) {
         onStored(false, 0, 0);
-        if (queue.disk().isLimited()) {
+        if (!queue.disk().mayPageOut()) {
             return JOURNAL_FULL;
         }
         long position = message.holders() instanceof FanOutState shared
@@ -240,6 +240,7 @@ final class QueueJournalAdapter implements QueueJournal {
             return position == BrokerJournal.TOO_LARGE ? TOO_LARGE : JOURNAL_FULL;
         }
         onStored(false, message.memoryBytes(), lastRecordBytes());
+        queue.disk().addBorrowedBytes(-lastRecordBytes());
         return position;
     }
 

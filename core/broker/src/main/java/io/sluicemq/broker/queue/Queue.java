@@ -66,7 +66,6 @@ public final class Queue implements MessageContainer {
     private final QueuePersistence persistence;
     private final SnapshotRef<@Nullable PublishRateLimit> publishRate =
             new SnapshotRef<@Nullable PublishRateLimit>(null);
-    private final QueueDiskState disk = new QueueDiskState();
     private RateLimiter.Rate configuredRate = RateLimiter.Rate.UNLIMITED;
     private @Nullable QueueLocks lockHolder;
     /** Null until the first {@link MessageScan}. */
@@ -398,7 +397,7 @@ public final class Queue implements MessageContainer {
     /** May be called on any loop. */
     @Override
     public QueueDiskState disk() {
-        return disk;
+        return parts.disk();
     }
 
     /** Returns whether a message needs a journal record in this queue. May be called on any loop. */

@@ -32,6 +32,10 @@ final class ConsumerProxy implements ConsumerHandle, QueueConsumer.Owner {
         return proxy.queue();
     }
 
+    QueueConsumer consumer() {
+        return consumer;
+    }
+
     ConsumerSpec spec() {
         return consumer.spec();
     }

@@ -91,6 +91,7 @@ public final class SessionConsumers implements ConsumerOperations {
         }
         ConsumerProxy handle = new ConsumerProxy(session, proxy, consumer, target);
         consumer.setOwner(handle);
+        addWorker(proxy, consumer);
         consumers.add(handle);
         protocol.addConsumers(1);
         proxy.run(memory.loop(), () -> {
@@ -110,6 +111,19 @@ public final class SessionConsumers implements ConsumerOperations {
         });
     }
 
+    /** Only a consumer that can free space earns credit. */
+    private void addWorker(QueueProxy queue, QueueConsumer consumer) {
+        if (!consumer.browses() && !session.isAdmin() && queue.queue().kind().allows(QueueOperation.REMOVE)) {
+            consumer.setWorker(session.producers().flow().loans().onConsumerAdded(consumer.spec().queue()));
+        }
+    }
+
+    private void removeWorker(QueueConsumer consumer) {
+        if (consumer.isWorker()) {
+            session.producers().flow().loans().onConsumerRemoved(consumer.spec().queue());
+        }
+    }
+
     private boolean keepsMessages(QueueProxy queue) {
         return queue.queue().options().nonDestructive() && !session.isAdmin();
     }
@@ -121,6 +135,7 @@ public final class SessionConsumers implements ConsumerOperations {
     void removeConsumer(ConsumerProxy handle) {
         if (consumers.remove(handle)) {
             protocol.addConsumers(-1);
+            removeWorker(handle.consumer());
         }
     }
 
@@ -152,6 +167,8 @@ public final class SessionConsumers implements ConsumerOperations {
                 session.isAdmin() ? Map.of(QueueConsumer.ADMIN_ARGUMENT, true) : Map.of());
         QueueConsumer consumer = proxy.newConsumer(
                 once, new GetTarget(constraint, onAckTimeout, callback), memory.loop(), session);
+        addWorker(proxy, consumer);
+        removeWorker(consumer);
         if (settled || session.isAdmin()) {
             startGet(proxy, consumer, callback);
             return;

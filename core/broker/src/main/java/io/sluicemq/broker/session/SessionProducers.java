@@ -144,8 +144,8 @@ public final class SessionProducers
     }
 
     @Override
-    public boolean isBlockedByAlarm(RoutingResult route) {
-        return flow.alarm().limitsCredit(route);
+    public int creditLimit(Producer producer, RoutingResult route, long sizeBytes, boolean hasSent) {
+        return flow.alarm().creditLimit(producer, route, sizeBytes, hasSent);
     }
 
     @Override

@@ -7,11 +7,11 @@ import io.sluicemq.api.Callback;
 import io.sluicemq.api.Completion;
 import io.sluicemq.api.admin.Counter;
 import io.sluicemq.api.consumer.Delivery;
-import io.sluicemq.api.message.BodyStore;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.producer.BlockedReason;
 import io.sluicemq.api.topology.QueueKind;
 import io.sluicemq.base.LoopOwned;
+import io.sluicemq.base.loan.Medium;
 import io.sluicemq.broker.eventloop.LoopStorage;
 import io.sluicemq.broker.eventloop.QueueProxy;
 import io.sluicemq.broker.eventloop.RoutingResult;
@@ -20,6 +20,10 @@ import io.sluicemq.broker.flow.Condition;
 import io.sluicemq.broker.flow.NetAdmissionRequest;
 import io.sluicemq.broker.flow.PublishDeferrer;
 import io.sluicemq.broker.flow.SessionRateLimits.RateClaim;
+import io.sluicemq.broker.flow.publish.SessionAlarmState;
+import io.sluicemq.broker.flow.publish.SessionFlow;
+import io.sluicemq.broker.flow.publish.SessionLoans;
+import io.sluicemq.broker.flow.publish.SpaceDemand;
 import io.sluicemq.broker.observe.metrics.LoopCounters;
 import io.sluicemq.broker.queue.entry.CommittedMessage;
 import io.sluicemq.broker.queue.entry.QueueEntry;
@@ -34,7 +38,6 @@ import java.util.Collections;
 import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.List;
-import java.util.LongSummaryStatistics;
 import java.util.Map;
 import java.util.Set;
 import java.util.function.BiPredicate;
@@ -63,6 +66,10 @@ final class CommitRequest extends NetAdmissionRequest implements PublishDeferrer
     private final LoopCounters counters;
     private final Map<CapacityAccount, long[]> exchanges;
     private boolean passedAlarms;
+    private SessionLoans.@Nullable Receipt loan;
+
+    /** The part of its messages that needs no {@link #loan}. */
+    private SpaceDemand offset = SpaceDemand.NONE;
     /** The accounts of the settled deliveries; empty unless the commit has entered the line behind a predecessor. */
     private Set<CapacityAccount> settledAccounts = Set.of();
 
@@ -184,10 +191,7 @@ final class CommitRequest extends NetAdmissionRequest implements PublishDeferrer
     /** A commit passes the alarms once, because a full policy may then change its messages. */
     @Override
     protected @Nullable BlockedReason blockingAlarm() {
-        BlockedReason alarm = passedAlarms || !memory.alarms().isActive() || replacesWhatItConsumes()
-                ? null
-                : transaction.session().flow().alarm().block(
-                        RoutingResult.of(targets()), all.stream().anyMatch(PendingPublish::isJournaled));
+        BlockedReason alarm = passedAlarms || !memory.alarms().isActive() ? null : borrowOrBlock();
         if (alarm == null) {
             passedAlarms = true;
             buffer.seal();
@@ -201,32 +205,57 @@ final class CommitRequest extends NetAdmissionRequest implements PublishDeferrer
         buffer.unseal(error -> transaction.session().admission().reject(this, error));
     }
 
-    /**
-     * Whether the commit removes at least as many messages as it adds, in the queues whose producers an alarm
-     * blocks. Its client may be the consumer that ends the alarm.
-     */
-    private boolean replacesWhatItConsumes() {
-        Predicate<QueueProxy> blocked =
-                each -> memory.alarms().blocksAllProducers() || each.queue().alarm().blocksProducers()
-                        || (memory.alarms().hasDiskShareAlarm() && each.queue().disk().isLimited());
-        LongSummaryStatistics added = batches.keySet().stream().filter(blocked)
-                .flatMap(target -> batchOf(target).stream()).mapToLong(PendingPublish::sizeBytes).summaryStatistics();
-        boolean net = batches.keySet().stream().map(each -> each.queue().disk())
-                .anyMatch(disk -> disk.isLimited() && storage.disk().limitsNetGrowth(disk));
-        LongSummaryStatistics removed = removedEntries().stream()
-                .filter(entry -> transaction.session().host().table()
-                        .queue(entry.owner().name()) instanceof QueueProxy source && blocked.test(source))
-                .mapToLong(entry -> net && isShared(entry) ? entry.portion() : entry.windowBytes()).summaryStatistics();
-        // On a full disk the new messages cannot be paged out, so their size counts too.
-        return removed.getCount() > 0 && added.getCount() <= removed.getCount()
-                && (!memory.alarms().hasAnyDiskAlarm() || added.getSum() <= removed.getSum());
+    /** A commit borrows only its net growth, so one that frees as much as it adds can have any size. */
+    private @Nullable BlockedReason borrowOrBlock() {
+        SessionFlow flow = transaction.session().flow();
+        RoutingResult route = RoutingResult.of(targets());
+        boolean persistent = all.stream().anyMatch(PendingPublish::isJournaled);
+        if (!flow.alarm().appliesTo(route, persistent) || (transaction.session().isAdmin() && repaysItself())) {
+            return null;
+        }
+        if (!transaction.session().isAdmin()) {
+            SpaceDemand added = addedSpace();
+            // An XA branch can stay prepared, and then keeps the messages that it has consumed.
+            SpaceDemand growth = transaction.onAdmitted() == null ? added.minus(freedSpace()) : added;
+            offset = added.minus(growth);
+            loan = flow.loans().tryBorrow(null, route, persistent, growth, !removedEntries().isEmpty());
+        }
+        return loan != null ? null : flow.alarm().block(route, persistent);
     }
 
-    /** Whether other queues keep the entry's record, so that its removal frees only a portion. */
-    private static boolean isShared(QueueEntry entry) {
-        Message message = entry.queuedMessage();
-        int bodyBytes = message.bodyBytes() > BodyStore.THRESHOLD_BYTES ? BodyStore.PREFIX_BYTES : message.bodyBytes();
-        return entry.hasRecord() && entry.portion() < message.headerBytes() + bodyBytes;
+    private boolean repaysItself() {
+        long freedBytes = freedSpace().sizeBytes();
+        return freedBytes > 0 && addedSpace().sizeBytes() <= freedBytes;
+    }
+
+    /** Returns the space of the messages to which an alarm applies. */
+    private SpaceDemand addedSpace() {
+        SessionAlarmState alarm = transaction.session().flow().alarm();
+        return all.stream().filter(each -> alarm.appliesTo(each.route(), each.isJournaled()))
+                .map(each -> SpaceDemand.of(each.messageOrProbe(), each.sizeBytes(), each.route().size()))
+                .reduce(SpaceDemand.NONE, SpaceDemand::plus);
+    }
+
+    /** Returns the space that the commit frees in queues whose producers are blocked. */
+    private SpaceDemand freedSpace() {
+        SpaceDemand sum = SpaceDemand.NONE;
+        for (QueueEntry entry : removedEntries()) {
+            long bytes = entry.exclusiveBytes();
+            if (bytes > 0
+                    && transaction.session().host().table().queue(entry.owner().name()) instanceof QueueProxy source
+                    && (source.queue().disk().blocks(entry.hasRecord()) || source.queue().alarm().blocksProducers())) {
+                boolean onDisk = entry.medium() == Medium.DISK;
+                sum = sum.plus(new SpaceDemand(entry.windowBytes(), onDisk ? bytes : 0, onDisk ? 0 : bytes, 0));
+            }
+        }
+        return sum;
+    }
+
+    private void refundLoan() {
+        if (loan != null) {
+            loan.refund();
+            loan = null;
+        }
     }
 
     /** An operator's move can relieve an overload, so it is not limited. */
@@ -294,7 +323,7 @@ final class CommitRequest extends NetAdmissionRequest implements PublishDeferrer
     /** Overtakes the producer's publishes if they wait for what the settlements free, because both would wait forever. */
     @Override
     protected void onPredecessorWaits(Condition condition, @Nullable CapacityAccount full) {
-        if (full != null ? settledAccounts.contains(full) : condition == Condition.ALARM && replacesWhatItConsumes()) {
+        if (full != null ? settledAccounts.contains(full) : condition == Condition.ALARM && repaysItself()) {
             transaction.session().admission().replace(this,
                     () -> submit(transaction, buffer, acks, callback, sinceNanos(), transaction));
         }
@@ -302,6 +331,7 @@ final class CommitRequest extends NetAdmissionRequest implements PublishDeferrer
 
     @Override
     protected void onRejected(BrokerError error) {
+        refundLoan();
         buffer.discard();
         callback.onFailure(error);
     }
@@ -328,11 +358,13 @@ final class CommitRequest extends NetAdmissionRequest implements PublishDeferrer
     }
 
     private void resubmit() {
+        refundLoan();
         submit(transaction, buffer, acks, callback, sinceNanos(), transaction.scope());
     }
 
     @Override
     protected void onCancelled() {
+        refundLoan();
         buffer.discard();
         counters.add(Counter.DROPPED_UNCONFIRMED, all.size());
         // The failure returns the deliveries to the caller; use a separate task to avoid re-entrancy.
@@ -420,6 +452,9 @@ final class CommitRequest extends NetAdmissionRequest implements PublishDeferrer
             if (rejection != null) {
                 withdraw(reserved, rejection);
             } else {
+                if (loan != null) {
+                    loan.onAdmitted(offset);
+                }
                 new CommitTask(this).start();
             }
         });

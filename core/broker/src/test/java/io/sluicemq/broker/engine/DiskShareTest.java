@@ -110,7 +110,8 @@ class DiskShareTest {
 
     /** The headers of these small segments take another eighth, and their small index blocks with mirrors a little more. */
     private void assertThreeQuarters(int messages) {
-        assertThat((double) messages * persistent("", "q", BODY).sizeBytes() / broker.log().space().capacityBytes())
+        long sharedBytes = broker.log().space().capacityBytes() / 32 * 31; // the rest is the workers' reserve
+        assertThat((double) messages * persistent("", "q", BODY).sizeBytes() / sharedBytes)
                 .isBetween(0.62, 0.85);
     }
 

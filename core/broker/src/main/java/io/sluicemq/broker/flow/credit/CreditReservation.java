@@ -58,8 +58,8 @@ public final class CreditReservation implements ProducerCredits {
 
         boolean isResourceAlarmActive();
 
-        /** Returns whether a resource alarm blocks such a publish, and if so notifies the session's listener. */
-        boolean isBlockedByAlarm(RoutingResult route);
+        /** Returns how many such messages the resource alarms allow. If none, it notifies the session's listener. */
+        int creditLimit(Producer producer, RoutingResult route, long sizeBytes, boolean hasSent);
 
         void closed(CreditReservation credit);
     }
@@ -445,18 +445,33 @@ public final class CreditReservation implements ProducerCredits {
 
     @Override
     public boolean isBlockedByAlarm() {
-        return session.isResourceAlarmActive()
-                && (session.isBlockedByAlarm(latestRoute) || session.isBlockedByAlarm(session.routeFor(probe)));
+        return alarmLimit() == 0;
+    }
+
+    private int alarmLimit() {
+        if (!session.isResourceAlarmActive()) {
+            return Integer.MAX_VALUE;
+        }
+        boolean hasSent = latestRoute.size() > 0;
+        int limit = hasSent ? session.creditLimit(producer, latestRoute, bytesEach, true) : Integer.MAX_VALUE;
+        return limit == 0
+                ? 0
+                : Math.min(limit, session.creditLimit(producer, session.routeFor(probe), bytesEach, hasSent));
     }
 
     /** Grants as much of the request as fits, or waits for capacity. */
     void tryAcquire() {
         retryAt = NEVER;
-        if (isBlockedByAlarm()) {
+        int allowed = alarmLimit() - messages;
+        if (allowed <= 0) {
             cancelRateWait();
             registry.awaitResources(this);
+            awaitsParked = producer.parkedMessages() > 0;
+            retryAt = messages > 0 ? 0 : NEVER;
             return;
         }
+        registry.stopAwaitingResources(this);
+        requested = Math.min(requested, allowed);
         if (mustWaitForRate()) {
             return;
         }

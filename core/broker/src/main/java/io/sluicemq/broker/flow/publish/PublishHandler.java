@@ -113,7 +113,8 @@ public final class PublishHandler {
     private boolean @Nullable [] spend(CreditReservation credit, Message message, RoutingResult route,
             @Nullable MulticastAccounts multicast, @Nullable Producer producer, boolean follows) {
         credit.onRouted(route);
-        if (follows || (memory.alarms().hasDiskShareAlarm() && isHeldBack(message, route, producer))) {
+        if (follows || ((memory.alarms().hasDiskShareAlarm() || session.loans().wasExempted())
+                && isHeldBack(message, route, producer))) {
             credit.spendBlocked();
         } else if ((multicast != null && !multicast.copies().isEmpty()) || hasRateLimit(message, route)) {
             credit.spendUnreserved(); // credit covers one topic, and no rate limit
@@ -167,7 +168,7 @@ public final class PublishHandler {
 
     private boolean isHeldBack(Message message, RoutingResult route, @Nullable Producer producer) {
         return blockingBarrier(message, route) != null
-                || blockingAlarm(message.routingKey(), message, message.durable(), route, producer) != null;
+                || needsLoan(message.routingKey(), message, message.durable(), route, producer);
     }
 
     @Nullable
@@ -175,17 +176,20 @@ public final class PublishHandler {
         return barrier == null || route.size() == 0 ? null : barrier.block(address);
     }
 
-    /** @param sized the message, or a placeholder of its size */
-    @Nullable
-    BlockedReason blockingAlarm(
+    /**
+     * Returns whether an alarm applies to a publish.
+     *
+     * @param sized the message, or a placeholder of its size
+     */
+    boolean needsLoan(
             String routingKey, Message sized, boolean durable, RoutingResult route, @Nullable Producer producer) {
         // Clients must be able to delete or replace the retained messages that hold the space.
         if (memory.alarms().hasDiskShareAlarm() && !memory.alarms().hasMemoryAlarm()
                 && route.publisherCharges() instanceof PublisherCharges charges
                 && charges.mayExceedLimit(routingKey, sized, route.size() > 1)) {
-            return null;
+            return false;
         }
-        return session.alarm().blockPublish(producer, route, durable);
+        return route.size() > 0 && session.alarm().needsLoan(producer, route, durable);
     }
 
     private static @Nullable CreditReservation creditOf(@Nullable Producer producer) {

@@ -72,6 +72,7 @@ final class PublishRequest extends MessageAdmissionRequest implements PublishDef
     private int memoryBytes;
     private int chargedBytes;
     private boolean mayDefer = true;
+    private SessionLoans.@Nullable Receipt loan;
     /** Null until the length limits have been asked. Stores the message in the queues that have not rejected it. */
     private @Nullable Runnable storePromised;
 
@@ -146,7 +147,20 @@ final class PublishRequest extends MessageAdmissionRequest implements PublishDef
 
     @Override
     protected @Nullable BlockedReason blockingAlarm() {
-        return handler.blockingAlarm(message().routingKey(), sizedMessage(), durable, route(), producer);
+        refundLoan(); // its route may have changed
+        if (!handler.needsLoan(message().routingKey(), sizedMessage(), durable, route(), producer)) {
+            return null;
+        }
+        loan = handler.session().loans().tryBorrow(requireNonNull(producer).credit() == null ? producer : null, route(),
+                durable, SpaceDemand.of(message(), sizeBytes(), targets().length), false);
+        return loan != null ? null : handler.session().alarm().block(route(), durable);
+    }
+
+    private void refundLoan() {
+        if (loan != null) {
+            loan.refund();
+            loan = null;
+        }
     }
 
     @Override
@@ -325,6 +339,9 @@ final class PublishRequest extends MessageAdmissionRequest implements PublishDef
 
     @Override
     protected void onAdmitted() {
+        if (loan != null) {
+            loan.onAdmitted(SpaceDemand.NONE);
+        }
         PublishWriter writer = handler.writer();
         writer.observer().onDropped(historyId, routed(), targets());
         if (storePromised == null) {
@@ -343,12 +360,14 @@ final class PublishRequest extends MessageAdmissionRequest implements PublishDef
 
     @Override
     protected void onRejected(BrokerError error) {
+        refundLoan();
         releaseContent();
         handler.onRejected(historyId, completion, producer, error);
     }
 
     @Override
     protected void onCancelled() {
+        refundLoan();
         releaseContent();
         handler.onDropped(historyId, completion);
     }

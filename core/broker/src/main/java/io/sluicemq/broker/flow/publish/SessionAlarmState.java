@@ -110,10 +110,23 @@ public final class SessionAlarmState {
                         || (session.disk().mustDiscard() && session.transactions().count() > 0));
     }
 
+    /** Whether the message cannot be stored until the journal accepts messages again. */
+    boolean needsFullJournal(RoutingResult target, boolean persistent) {
+        return alarms.hasDiskAlarm() && (storage.journal().state().isFinal() || target.isJournaled(persistent)
+                || target.mustWaitForJournal(storage.journalBackpressure(), session.admission(), false));
+    }
+
+    public boolean appliesTo(RoutingResult target, boolean persistent) {
+        return alarms.isActive() && alarmFor(target, persistent) != null;
+    }
+
+    boolean requestsTimeOut() {
+        return listener.requestsTimeOut();
+    }
+
     /** Returns the reason of the alarm that applies to a message with this route, or null. */
     private @Nullable String alarmFor(RoutingResult target, boolean persistent) {
-        if (alarms.hasDiskAlarm() && (alarms.blocksAllProducers() || target.isJournaled(persistent)
-                || target.mustWaitForJournal(storage.journalBackpressure(), session.admission(), false))) {
+        if (needsFullJournal(target, persistent) || (alarms.hasDiskAlarm() && alarms.blocksAllProducers())) {
             return alarms.reason();
         }
         if (exceedsDiskShare(target, persistent)) {
@@ -125,15 +138,13 @@ public final class SessionAlarmState {
     }
 
     /**
-     * Returns the alarm for which a publish must wait, or null. A producer with credit has waited for its credit instead,
-     * except that the credit of many producers could exceed a small disk. Without a producer, there is no client that
-     * waiting would slow down.
+     * Returns whether a publish must borrow, or else ask {@link #block}. A producer with credit has waited for its credit
+     * instead, except that the credit of many producers could exceed a small disk, and that a worker's credit promises only
+     * a loan. Without a producer, there is no client that waiting would slow down.
      */
-    @Nullable
-    BlockedReason blockPublish(@Nullable Producer producer, RoutingResult target, boolean persistent) {
-        return producer == null || (producer.credit() != null && !exceedsDiskShare(target, persistent))
-                ? null
-                : block(target, persistent);
+    boolean needsLoan(@Nullable Producer producer, RoutingResult target, boolean persistent) {
+        return appliesTo(target, persistent) && producer != null
+                && (producer.credit() == null || exceedsDiskShare(target, persistent) || session.loans().wasExempted());
     }
 
     /** Returns the alarm for which a request must wait, or null. */
@@ -157,9 +168,25 @@ public final class SessionAlarmState {
                 && target.queues().stream().anyMatch(queue -> queue.disk().isUserLimited());
     }
 
-    /** Returns whether an alarm withholds credit for this route, whose messages may be persistent. */
-    public boolean limitsCredit(RoutingResult target) {
-        return limitsInput(target, exceedsDiskShare(target, true));
+    /**
+     * Returns how many messages of credit the alarms allow for this route, whose messages may be persistent: none, one that
+     * will borrow, or {@link Integer#MAX_VALUE}.
+     *
+     * @param hasSent whether the producer has sent anything
+     */
+    public int creditLimit(Producer producer, RoutingResult target, long sizeBytes, boolean hasSent) {
+        boolean persistent = exceedsDiskShare(target, true);
+        boolean assumed = assumesPersistent(persistent);
+        if (!(exceedsOwnShare() && alarms.hasMemoryAlarm())) {
+            if (alarmFor(target, assumed) == null) {
+                return Integer.MAX_VALUE;
+            } else if (producer.parkedMessages() == 0
+                    && session.loans().allowsCredit(target, assumed, sizeBytes, hasSent)) {
+                return 1;
+            }
+        }
+        track(target, persistent);
+        return 0;
     }
 
     /** Returns whether an alarm limits further input for this route, and if so notifies the listener. */
@@ -219,11 +246,20 @@ public final class SessionAlarmState {
 
     /** Like {@link #alarmFor}, but for input that has not arrived, which the session's own memory also limits. */
     private @Nullable String reason(RoutingResult target, boolean persistent) {
-        // Persistence is unknown until a message is in memory, where it would then stay for the whole disk alarm.
-        String reason = alarmFor(target, persistent || memory.holders().isReserveLow());
-        return reason == null && (exceedsBufferShare() || session.transactions().exceedsMemoryShare())
-                ? alarms.memoryReason()
-                : reason;
+        boolean assumed = assumesPersistent(persistent);
+        if (alarmFor(target, assumed) instanceof String reason && !session.loans().exempts(target, assumed)) {
+            return reason;
+        }
+        return exceedsOwnShare() ? alarms.memoryReason() : null;
+    }
+
+    /** Persistence is unknown until a message is in memory, where it would then stay for the whole disk alarm. */
+    private boolean assumesPersistent(boolean persistent) {
+        return persistent || memory.holders().isReserveLow();
+    }
+
+    private boolean exceedsOwnShare() {
+        return exceedsBufferShare() || session.transactions().exceedsMemoryShare();
     }
 
     private boolean exceedsBufferShare() {

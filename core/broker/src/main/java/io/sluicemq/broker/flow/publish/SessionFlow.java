@@ -88,6 +88,7 @@ public final class SessionFlow implements ConnectionPermit.Session, InputBudget.
     private final ConnectionDiskState disk;
     private final AdmissionController admission;
     private final SessionAlarmState alarm;
+    private final SessionLoans loans;
     private final PublishSpool spool;
     private final PublishHandler publisher;
     private long unreadBytes;
@@ -108,9 +109,10 @@ public final class SessionFlow implements ConnectionPermit.Session, InputBudget.
                 host, storage.loop(), counters, memory, shared.metrics.blockedNanos(), client, false);
         admission.attach(input, new SessionRateLimits(storage.loop(), counters, host, spec));
         this.alarm = new SessionAlarmState(storage, memory, spec, this);
+        this.loans = new SessionLoans(this, storage, memory, holder.enclosing(Holder.Kind.APPLICATION));
         this.spool = new PublishSpool(this, storage, memory, counters);
         this.disk = new ConnectionDiskState(storage.disk(), host.diskAllowance(), holder,
-                () -> spool.journalBytes() + transactions().journalBytes());
+                () -> spool.journalBytes() + transactions().journalBytes(), loans);
         this.publisher = new PublishHandler(this, storage, memory, counters);
         storage.disk().add(disk);
     }
@@ -127,6 +129,10 @@ public final class SessionFlow implements ConnectionPermit.Session, InputBudget.
 
     public SessionAlarmState alarm() {
         return alarm;
+    }
+
+    public SessionLoans loans() {
+        return loans;
     }
 
     public ConnectionPermit permit() {
@@ -167,6 +173,7 @@ public final class SessionFlow implements ConnectionPermit.Session, InputBudget.
 
     /** Call when the alarms, or the holders to which they apply, have changed. */
     public void onAlarmsChanged() {
+        loans.onAlarmsChanged();
         admission.retryBlocked();
         alarm.refresh();
         spool.onAlarmChanged();
@@ -175,6 +182,7 @@ public final class SessionFlow implements ConnectionPermit.Session, InputBudget.
     /** Call after the blocked publishes have been dropped. */
     public void close() {
         publisher.close();
+        loans.close();
         input.close();
         storage.disk().remove(disk);
     }

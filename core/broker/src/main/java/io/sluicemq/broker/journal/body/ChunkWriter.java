@@ -44,6 +44,9 @@ final class ChunkWriter implements BodyWriter {
     /** Whether the last write ended because the writer {@link #isLimited}. */
     private boolean stoppedAtLimit;
 
+    /** The chunks that it has written beyond its connection's share. */
+    private long borrowedBytes;
+
     private byte[] prefix = {};
     private int length;
     private boolean ended;
@@ -206,9 +209,11 @@ final class ChunkWriter implements BodyWriter {
         return !waiting;
     }
 
-    /** Whether its connection has reached its share of the disk, or of its virtual host's allowance. */
+    /** Whether its connection has reached its share of the disk and cannot borrow, or its virtual host's allowance. */
     boolean isLimited() {
-        return disk != null && (disk.isLimited() || disk.awaitsBlockedPublishes(resumeLater));
+        return disk != null
+                && ((disk.isLimited() && !disk.lender().mayUpload(Math.clamp(buffer.remaining(), 1, maxChunkBytes)))
+                        || disk.awaitsBlockedPublishes(resumeLater));
     }
 
     String virtualHost() {
@@ -229,11 +234,20 @@ final class ChunkWriter implements BodyWriter {
         while ((long) buffer.remaining() + piece.remaining() >= minBytes && !stoppedAtLimit) {
             int first = Math.min(buffer.remaining(), maxChunkBytes);
             int second = Math.min(piece.remaining(), maxChunkBytes - first);
+            ConnectionDiskState.Lender lender = disk != null && disk.isLimited() ? disk.lender() : null;
+            if (lender != null && !lender.tryUpload((long) first + second)) {
+                stoppedAtLimit = true;
+                break;
+            }
             ChunkSequence appended = journal.appendChunk(
                     sequence, buffer.slice(buffer.position(), first), piece.slice(piece.position(), second));
             if (appended == null) {
+                if (lender != null) {
+                    lender.onUploadDiscarded((long) first + second);
+                }
                 break;
             }
+            borrowedBytes += lender == null ? 0 : first + second;
             sequence = appended;
             buffer.position(buffer.position() + first);
             piece.position(piece.position() + second);
@@ -297,6 +311,9 @@ final class ChunkWriter implements BodyWriter {
     }
 
     private void discard() {
+        if (disk != null) {
+            disk.lender().onUploadDiscarded(borrowedBytes);
+        }
         if (sequence != null) {
             sequence.release();
             sequence = null;

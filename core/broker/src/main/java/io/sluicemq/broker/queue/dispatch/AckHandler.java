@@ -62,6 +62,11 @@ public final class AckHandler {
         Outcome outcome = retries ? Outcome.REQUEUED : circulates ? Outcome.RETURNED_ELSEWHERE : requested;
         RemovalReason removal = outcome.removalReason();
         QueueConsumer consumer = entry.assignedConsumer();
+        if (removal != null
+                && !(queue.dequeue().deadLetterReason(entry, removal) instanceof DeadLetterEvent.Reason reason
+                        && queue.options().deadLetters(reason))) {
+            dispatcher.onRemoving(entry);
+        }
         consumer.onSettled(entry.queuedMessage().sizeBytes());
         dispatcher.onSettled(entry);
         queue.unacked().remove(entry);

@@ -301,6 +301,7 @@ public final class Dispatcher {
         queue.groups().onDelivered(entry, consumer);
         queue.search().onDelivered(entry, consumer.filters());
         if (consumer.isPresettled()) {
+            onRemoving(entry);
             queue.dequeue().remove(entry, RemovalReason.AUTO_ACKNOWLEDGED, false, null);
             consumerMemory.updateInFlight(consumer);
         } else {
@@ -313,6 +314,12 @@ public final class Dispatcher {
         if (entry.redelivered()) {
             queue.counters().add(Counter.REDELIVERED, 1);
         }
+    }
+
+    /** Call before a consumer removes a message for good. */
+    void onRemoving(QueueEntry entry) {
+        entry.assignedConsumer().onRemoving(entry,
+                queue.disk().blocks(entry.hasRecord()) || queue.alarm().blocksProducers());
     }
 
     /** Gives an admin operation an entry that is no longer ready, without counting a delivery. */

@@ -9,6 +9,7 @@ import io.sluicemq.api.message.Message;
 import io.sluicemq.api.message.MessageFilter;
 import io.sluicemq.base.LogSanitizer;
 import io.sluicemq.base.Loop;
+import io.sluicemq.base.loan.WorkerActivity;
 import io.sluicemq.base.resource.Share;
 import io.sluicemq.broker.routing.matching.SearchKey;
 import io.sluicemq.broker.settings.options.ArgumentValidator;
@@ -100,6 +101,10 @@ public class QueueConsumer {
     private boolean superseded;
     private boolean ended;
     private @Nullable Owner owner;
+
+    /** Null unless it belongs to a client, and its acknowledgements remove messages. */
+    private @Nullable WorkerActivity worker;
+
     private int unsettled;
     private long settledMessages;
 
@@ -389,6 +394,24 @@ public class QueueConsumer {
         owner = session;
     }
 
+    /** Call before the consumer is passed to its queue. */
+    public void setWorker(@Nullable WorkerActivity activity) {
+        worker = activity;
+    }
+
+    public boolean isWorker() {
+        return worker != null;
+    }
+
+    /** Credits its application with a message that is about to leave the broker. Call before {@link #onSettled}. */
+    public void onRemoving(QueueEntry entry, boolean producersBlocked) {
+        if (worker != null && producersBlocked) {
+            worker.onRemovedFromBlocked(entry.windowBytes(), entry.medium(), entry.exclusiveBytes());
+        } else if (worker != null) {
+            worker.onRemoved(entry.windowBytes());
+        }
+    }
+
     /** Tells the owner of a consumer that has not ended yet that its queue is deleted. */
     public void onQueueDeleted(Loop loop) {
         if (owner != null) {
@@ -630,6 +653,9 @@ public class QueueConsumer {
         } else {
             unsettled++;
             unsettledBytes += bytes;
+            if (worker != null) {
+                worker.addHeldBytes(bytes);
+            }
             if (credit != UNLIMITED) {
                 credit--;
             }
@@ -644,6 +670,9 @@ public class QueueConsumer {
         stalledSeconds = 0;
         deliveredAtSettlement = delivered;
         unsettledBytes -= bytes;
+        if (worker != null) {
+            worker.addHeldBytes(-bytes);
+        }
         settledMessages++;
         if (credit != UNLIMITED) {
             credit++;

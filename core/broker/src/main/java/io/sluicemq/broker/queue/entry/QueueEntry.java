@@ -5,11 +5,13 @@ import static java.util.Objects.requireNonNull;
 import io.sluicemq.api.Completion;
 import io.sluicemq.api.consumer.Delivery;
 import io.sluicemq.api.consumer.DeliveryConstraint;
+import io.sluicemq.api.message.BodyStore;
 import io.sluicemq.api.message.DuplicateId;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.message.MessageCapacityCharge;
 import io.sluicemq.api.message.RejectionDetails;
 import io.sluicemq.base.Loop;
+import io.sluicemq.base.loan.Medium;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
@@ -466,6 +468,21 @@ public final class QueueEntry implements Delivery, Runnable {
     @Override
     public int windowBytes() {
         return isUnsettledCopy() ? portion : message.sizeBytes();
+    }
+
+    /** Returns where the message takes space that paging cannot free. */
+    public Medium medium() {
+        return hasRecord() || message.bodyBytes() > BodyStore.THRESHOLD_BYTES ? Medium.DISK : Medium.MEMORY;
+    }
+
+    /** Returns the bytes that its removal frees in its {@link #medium}; 0 if another queue may keep the message. */
+    public long exclusiveBytes() {
+        if (!hasRecord()) {
+            return message.isFannedOut() ? 0 : message.sizeBytes();
+        }
+        boolean chunked = message.bodyBytes() > BodyStore.THRESHOLD_BYTES;
+        boolean shared = portion < message.headerBytes() + (chunked ? BodyStore.PREFIX_BYTES : message.bodyBytes());
+        return shared ? 0 : (long) portion + (portion < message.bodyBytes() ? message.bodyBytes() : 0);
     }
 
     @Override

@@ -36,6 +36,7 @@ import io.sluicemq.broker.queue.search.SearchIndex;
 import io.sluicemq.broker.resource.capacity.CapacityAccount;
 import io.sluicemq.broker.resource.capacity.TopicRing;
 import io.sluicemq.broker.resource.container.QueueAlarmState;
+import io.sluicemq.broker.resource.container.QueueDiskState;
 import io.sluicemq.broker.resource.memory.LoopMemoryTracker;
 import io.sluicemq.broker.settings.options.QueueOptions;
 import java.lang.ref.WeakReference;
@@ -57,6 +58,7 @@ public abstract class QueueState implements QueueEntryOwner, TopicRing.Member {
     private final QueueJournal journal;
     private final DeadLetterSink deadLetters;
     private final QueueAlarmState alarm = new QueueAlarmState();
+    private final QueueDiskState disk = new QueueDiskState();
     private final LoopMemoryTracker memory;
     private final QueueServices services;
     private final Holder holder;
@@ -139,6 +141,10 @@ public abstract class QueueState implements QueueEntryOwner, TopicRing.Member {
     /** May be called on any loop. */
     public final QueueAlarmState alarm() {
         return alarm;
+    }
+
+    public final QueueDiskState disk() {
+        return disk;
     }
 
     public final DeadLetterSink deadLetters() {

@@ -1,5 +1,6 @@
 package io.sluicemq.broker.resource.container;
 
+import io.sluicemq.base.ConcurrentCounter;
 import io.sluicemq.base.SnapshotRef;
 
 /** A queue's use of the journal, and whether it may add more. The queue's loop writes it, and any loop may read it. */
@@ -11,6 +12,9 @@ public final class QueueDiskState {
     private static final int USER_LIMITED = 8;
 
     private final SnapshotRef<Integer> flags = new SnapshotRef<>(0);
+
+    /** The space that workers have borrowed for transient messages which are still in memory. Any loop adds to it. */
+    private final ConcurrentCounter borrowedBytes = new ConcurrentCounter();
     /** The size of the recently stored messages, and the part of their records that this queue accounts for. */
     private long recentBytes;
     private long recentPortionBytes;
@@ -91,12 +95,27 @@ public final class QueueDiskState {
     /** Returns whether the state has changed. */
     public boolean limit(boolean limited, boolean userLimited) {
         boolean changed = set(LIMITED, limited);
+        if (changed) {
+            borrowedBytes.add(-borrowedBytes.sum());
+        }
         return set(USER_LIMITED, userLimited) || changed;
     }
 
     /** Whether the queue has reached its share of the disk. */
     public boolean isLimited() {
         return has(LIMITED);
+    }
+
+    /** Whether the queue is within its share, or has borrowed space. */
+    public boolean mayPageOut() {
+        return !isLimited() || borrowedBytes.sum() > 0;
+    }
+
+    /** Adjusts what the queue may page out beyond its share. May be called from any thread. */
+    public void addBorrowedBytes(long deltaBytes) {
+        if (isLimited()) {
+            borrowedBytes.add(deltaBytes);
+        }
     }
 
     /** Whether even an empty queue of the same user would be limited. */

@@ -11,6 +11,18 @@ import org.jspecify.annotations.Nullable;
 @LoopOwned
 public final class ConnectionDiskState {
 
+    /** Lends the space for uploads beyond the connection's share. The body store is notified when a refusal has ended. */
+    public interface Lender {
+
+        boolean mayUpload(long bytes);
+
+        /** Takes a loan, and returns false if it is refused. */
+        boolean tryUpload(long bytes);
+
+        void onUploadDiscarded(long borrowedBytes);
+    }
+
+    private final Lender lender;
     private final LoopDiskTracker tracker;
     private final TenantDiskAllowance tenant;
     private final Holder holder;
@@ -24,7 +36,8 @@ public final class ConnectionDiskState {
 
     /** @param waitingBytes the journal space of its blocked publishes and uncommitted messages */
     public ConnectionDiskState(LoopDiskTracker tracker, TenantDiskAllowance tenant, Holder holder,
-            LongSupplier waitingBytes) {
+            LongSupplier waitingBytes, Lender lender) {
+        this.lender = lender;
         this.tracker = tracker;
         this.tenant = tenant;
         this.holder = holder;
@@ -90,6 +103,10 @@ public final class ConnectionDiskState {
     /** Reports that its journal space has changed. */
     public void onUsageChanged() {
         tracker.requestSample();
+    }
+
+    public Lender lender() {
+        return lender;
     }
 
     public long uploadedBytes() {

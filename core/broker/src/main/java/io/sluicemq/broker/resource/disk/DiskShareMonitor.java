@@ -4,6 +4,7 @@ import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.base.OneShotTimer;
 import io.sluicemq.base.SnapshotRef;
+import io.sluicemq.base.loan.WorkerReserve;
 import io.sluicemq.base.resource.Holder;
 import io.sluicemq.base.resource.Resource;
 import io.sluicemq.base.resource.ResourceUsage;
@@ -11,8 +12,12 @@ import io.sluicemq.base.resource.ResourceUsage.HolderUsage;
 import io.sluicemq.store.Journal;
 import java.util.ArrayList;
 import java.util.Comparator;
+import java.util.HashMap;
+import java.util.HashSet;
 import java.util.List;
+import java.util.Map;
 import java.util.PriorityQueue;
+import java.util.Set;
 import java.util.concurrent.TimeUnit;
 
 /**
@@ -33,11 +38,15 @@ public final class DiskShareMonitor {
     private static final long DELAY_NANOS_PER_HOLDER = TimeUnit.MICROSECONDS.toNanos(20);
     /** Lengthens the delay while only the metrics need the result. */
     private static final int UNLIMITED_DELAY_FACTOR = 50;
+    /** The part of the journal that no share includes, and that workers can borrow. */
+    private static final int WORKER_RESERVE_DIVISOR = 32;
+
     private static final int MAX_REPORTED = 32;
     private static final Comparator<HolderUsage> BY_USAGE = Comparator.comparingLong(HolderUsage::used);
 
     private final Journal journal;
     private final List<LoopDiskTracker> loops;
+    private final WorkerReserve workers;
     private final Loop home;
     private final OneShotTimer timer;
     private final SnapshotRef<ResourceUsage> usage;
@@ -50,7 +59,8 @@ public final class DiskShareMonitor {
     private int holders;
 
     /** Call before the loops have work. */
-    public DiskShareMonitor(Journal journal, List<LoopDiskTracker> loops) {
+    public DiskShareMonitor(Journal journal, List<LoopDiskTracker> loops, WorkerReserve workers) {
+        this.workers = workers;
         this.journal = journal;
         this.loops = loops;
         this.home = loops.getFirst().loop();
@@ -77,7 +87,7 @@ public final class DiskShareMonitor {
     /** Other programs change the capacity of a large disk all the time, so a small change matters only near a limit. */
     public void onSpaceChanged() {
         ResourceUsage last = usage();
-        if (Math.abs(last.capacity() - journal.space().capacityBytes())
+        if (Math.abs(last.capacity() - (journal.space().capacityBytes() - reserveBytes()))
                 > (last.capacity() - last.used()) / STEPS_PER_FREE_SPACE) {
             sampleNow();
         } else if (anyLimited || reclaiming || sampling) {
@@ -108,8 +118,13 @@ public final class DiskShareMonitor {
     }
 
     private DiskShares divide(DiskShares.Sample sample) {
-        return new DiskShares(journal.space().capacityBytes(), journal.space().writableBytes(), journal.space().usage(),
-                sample);
+        long reserveBytes = reserveBytes();
+        return new DiskShares(Math.max(0, journal.space().capacityBytes() - reserveBytes),
+                Math.max(0, journal.space().writableBytes() - reserveBytes), journal.space().usage(), sample);
+    }
+
+    private long reserveBytes() {
+        return journal.space().capacityBytes() / WORKER_RESERVE_DIVISOR;
     }
 
     /** One sample, which visits each loop in turn to measure, and then again to apply the result. */
@@ -119,6 +134,7 @@ public final class DiskShareMonitor {
         private final DiskShares.Sample sample = new DiskShares.Sample();
         private final PriorityQueue<HolderUsage> largest =
                 new PriorityQueue<>(Comparator.comparing(HolderUsage::limited).thenComparing(BY_USAGE));
+        private final Set<Holder> limitedUsers = new HashSet<>();
         private int visited;
         private boolean changed;
 
@@ -144,6 +160,9 @@ public final class DiskShareMonitor {
             }
             loops.get(index).loop().execute(() -> {
                 changed |= loops.get(index).apply(shares, (holder, bytes, limited) -> {
+                    if (limited) {
+                        limitedUsers.add(holder.enclosing(Holder.Kind.USER));
+                    }
                     if (isAmongLargest(shares.charge(bytes), limited)) {
                         report(shares.usageOf(holder, bytes, limited));
                     }
@@ -175,6 +194,7 @@ public final class DiskShareMonitor {
             reclaiming = shares.awaitsReclaim();
             holders = visited;
             publishUsage(shares);
+            updateWorkerReserve(shares);
             long step = Math.max(Math.max(MIN_STEP_BYTES, shares.freeBytes() / STEPS_PER_FREE_SPACE),
                     (shares.writableBytes() - shares.capacityBytes() / 3) / 2);
             for (LoopDiskTracker each : loops) {
@@ -192,6 +212,17 @@ public final class DiskShareMonitor {
             } else if (changedMeanwhile || changed) {
                 sampleLater();
             }
+        }
+
+        private void updateWorkerReserve(DiskShares shares) {
+            Set<Holder> atCeiling = new HashSet<>();
+            shares.limitedParents().forEach(each -> atCeiling.add(each.enclosing(Holder.Kind.USER)));
+            limitedUsers.addAll(atCeiling);
+            Map<Holder, Long> limitedBytes = new HashMap<>();
+            limitedUsers.forEach(
+                    user -> limitedBytes.merge(user.enclosing(Holder.Kind.VIRTUAL_HOST), shares.chargeOf(user),
+                            Long::sum));
+            workers.onDiskSampled(reserveBytes(), limitedBytes, atCeiling);
         }
 
         private void publishUsage(DiskShares shares) {

@@ -146,6 +146,11 @@ final class DiskShares {
         return Math.min(usedBytes, (long) (messageBytes * overheadFactor));
     }
 
+    /** Returns the space of an application, a user or a virtual host. */
+    long chargeOf(Holder parent) {
+        return charges.getOrDefault(parent, 0L);
+    }
+
     long freeBytes() {
         return Math.max(0, capacityBytes - usedBytes);
     }

@@ -155,6 +155,11 @@ public final class LoopDiskTracker {
         return queue.storesPersistent() || queue.storesTransient() || !hasReserve(shares);
     }
 
+    /** Returns whether the disk has room for the broker's own moves beyond a share. */
+    public boolean hasReserve() {
+        return hasReserve(shares);
+    }
+
     /** Returns whether the broker's own writes must leave the remaining space to clients until more is reclaimed. */
     public boolean awaitsReclaim() {
         return shares.awaitsReclaim();
@@ -247,7 +252,7 @@ public final class LoopDiskTracker {
             limited = shares.usersBeyondWorkingSet().contains(queue.holder().enclosing(Holder.Kind.USER));
             queue.disk().holdsBacklog(shares.isBacklog(queue.holder(), bytes));
         }
-        if (wasLimited && !limited) {
+        if (wasLimited && (!limited || queue.disk().mayPageOut())) {
             queue.requestPageOut();
         }
         if (bytes > 0) {

@@ -9,6 +9,8 @@ import io.sluicemq.base.LogRateLimiter;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.base.OneShotTimer;
+import io.sluicemq.base.loan.Medium;
+import io.sluicemq.base.loan.WorkerReserve;
 import io.sluicemq.base.resource.Resource;
 import io.sluicemq.base.resource.ResourceLedger;
 import io.sluicemq.base.resource.ResourceRegistry;
@@ -52,6 +54,9 @@ public final class MemoryBudget {
     /** Loops learn the free part of the reserve in this many steps. */
     static final int RESERVE_STEPS = 32;
 
+    /** The part of the budget that workers can borrow. */
+    private static final int WORKER_RESERVE_DIVISOR = 16;
+
     private static final int LOG_SECONDS = 10;
 
     private final ConcurrentCounter transactionBytes = new ConcurrentCounter();
@@ -71,6 +76,7 @@ public final class MemoryBudget {
     private final ConcurrentCounter publishedBytes = new ConcurrentCounter();
     private final ConcurrentCounter publishedLargeBytes = new ConcurrentCounter();
 
+    private final WorkerReserve workers;
     private final Loop home;
     private final List<LoopMemoryTracker> loops = new ArrayList<>();
     private @Nullable UnsentMessageBudget unsent;
@@ -101,9 +107,17 @@ public final class MemoryBudget {
         limits.capacities().forEach((resource, bytes) -> ledgers.put(resource, resources.newLedger(resource, bytes)));
         this.home = home;
         this.logTimer = new OneShotTimer(home);
+        this.workers = new WorkerReserve(home, budgetBytes / WORKER_RESERVE_DIVISOR);
+        resources.register(Resource.WORKER_DISK, () -> workers.usage(Medium.DISK));
+        resources.register(Resource.WORKER_MEMORY, () -> workers.usage(Medium.MEMORY));
         resources.register(Resource.MESSAGE_MEMORY, this::usage);
         resources.register(Resource.INPUT_MEMORY,
                 () -> InputBudget.usage(loops.stream().map(LoopMemoryTracker::input).toList()));
+    }
+
+    /** May be called from any thread. */
+    public WorkerReserve workers() {
+        return workers;
     }
 
     ResourceLedger sampled() {
@@ -210,6 +224,7 @@ public final class MemoryBudget {
                 suppressed++;
             }
         }
+        workers.onMemoryAlarm(blocking, freeSteps <= RESERVE_STEPS / 2);
         // Last, because resumed producers re-enter this method.
         loops.forEach(this::notifyLoop);
     }

@@ -1,0 +1,260 @@
+package io.sluicemq.base.loan;
+
+import io.sluicemq.base.loan.LoanRequest.Loan;
+import java.util.Comparator;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The loans of one producer for one queue. Thread-safe.
+ *
+ * <p>Nothing shows which producers of an application work for its consumers. Each is therefore measured against the
+ * whole credit of the application, so that none can spend that of another. One that exceeds it is no worker.
+ */
+public final class Borrower {
+
+    /** A message may grow by its headers, or follow one that its producer sent before the delivery. */
+    private static final int HELD_FACTOR = 2;
+
+    private record Offer(Loan loan, boolean isExclusive) {}
+
+    private final WorkerReserve reserve;
+    private final ApplicationCredit application;
+    private final Runnable onAvailable;
+    private final Debt disk;
+    private final Debt memory;
+
+    /** The part of the application's earned bytes that it has used, or that is no longer recent. */
+    private long spentBytes;
+
+    /** The latest request if that was refused. */
+    private @Nullable LoanRequest awaited;
+
+    private boolean consumes;
+
+    /** Whether it has asked for more than a worker can need. It then borrows only after a stall, and is repaid last. */
+    private boolean exceededCredit;
+
+    /** Whether it has used up the exclusive half since it last owed nothing. */
+    private boolean exceededTurn;
+
+    private boolean closed;
+
+    Borrower(WorkerReserve reserve, ApplicationCredit application, Runnable onAvailable) {
+        this.reserve = reserve;
+        this.application = application;
+        this.onAvailable = onAvailable;
+        this.disk = new Debt(reserve.of(Medium.DISK), application.holder());
+        this.memory = new Debt(reserve.of(Medium.MEMORY), application.holder());
+    }
+
+    /** The likeliest workers come first. A producer that is none soon owes the most. */
+    static Comparator<Borrower> repaymentOrder(Medium medium) {
+        return Comparator.<Borrower, Boolean>comparing(each -> !each.consumes)
+                .thenComparing(each -> each.exceededCredit).thenComparing(each -> !each.hasTurn())
+                .thenComparingLong(each -> each.debt(medium).bytes());
+    }
+
+    /** Records that its own connection consumes. */
+    public void markConsuming() {
+        synchronized (reserve) {
+            consumes = true;
+        }
+    }
+
+    /** Returns the loan that it has taken. After null, its callback runs once when the request may succeed. */
+    public @Nullable Loan tryBorrow(LoanRequest request) {
+        synchronized (reserve) {
+            return offerOrWait(request, true) instanceof Offer offer ? take(request, offer) : null;
+        }
+    }
+
+    /**
+     * Like {@link #tryBorrow}, but takes nothing.
+     *
+     * @param isSending false if the client may have nothing to send, so that a refusal shows nothing about it
+     */
+    public boolean mayBorrow(LoanRequest request, boolean isSending) {
+        synchronized (reserve) {
+            return offerOrWait(request, isSending) != null;
+        }
+    }
+
+    /** Like {@link #tryBorrow}, for a message that the client was allowed to send and that must not wait. */
+    public @Nullable Loan borrowPromised(LoanRequest request) {
+        synchronized (reserve) {
+            if (tryBorrow(request) instanceof Loan loan) {
+                return loan;
+            }
+            Loan first = request.options().getFirst();
+            return !closed && debt(first.medium()).fitsShare(first.bytes())
+                    ? take(request, new Offer(first, false))
+                    : null;
+        }
+    }
+
+    /** Adds to its debt regardless of the limits, for space that a removal is about to repay. */
+    public void charge(long sizeBytes, Loan loan) {
+        synchronized (reserve) {
+            if (!closed) {
+                application.settle();
+                spentBytes += sizeBytes;
+                debt(loan.medium()).add(loan.bytes(), false);
+                application.debtors().add(this);
+            }
+        }
+    }
+
+    /** Returns the loan of a message that was not stored. */
+    public void refund(long sizeBytes, Loan loan) {
+        synchronized (reserve) {
+            spentBytes -= sizeBytes;
+            repay(loan.medium(), loan.bytes());
+        }
+        reserve.requestReview();
+    }
+
+    /** Whether it neither owes nor awaits a loan. */
+    public boolean isIdle() {
+        synchronized (reserve) {
+            return awaited == null && !hasDebt();
+        }
+    }
+
+    /** Leaves its debt to its user. */
+    public void close() {
+        synchronized (reserve) {
+            if (!closed) {
+                application.settle();
+                closed = true;
+                for (Medium medium : Medium.values()) {
+                    debt(medium).moveTo(application.user().abandoned(medium));
+                }
+                endTurn();
+                reserve.remove(application, this);
+            }
+        }
+    }
+
+    private @Nullable Offer offerOrWait(LoanRequest request, boolean isSending) {
+        if (closed) {
+            return null;
+        }
+        application.settle();
+        Offer offer = offer(request);
+        if (offer == null) {
+            exceededCredit |= isSending && request.sizeBytes() > creditBytes() + application.uncountedBytes();
+            if (hasTurn()) {
+                exceededTurn = request.sizeBytes() <= creditBytes();
+                endTurn();
+            }
+            if (isSending) {
+                request.options().forEach(loan -> debt(loan.medium()).recordDenial(loan.bytes()));
+            }
+            if (awaited == null) {
+                reserve.requestReview();
+            }
+        }
+        // Requests can share a borrower, so the success of one does not end the wait of another.
+        if (offer == null && (awaited == null || request.sizeBytes() <= awaited.sizeBytes())) {
+            awaited = request;
+        }
+        return offer;
+    }
+
+    private @Nullable Offer offer(LoanRequest request) {
+        for (Loan loan : request.options()) {
+            if (loan.bytes() == 0) {
+                return new Offer(loan, false);
+            }
+        }
+        if (request.sizeBytes() > 0 && (request.sizeBytes() > creditBytes()
+                || ((exceededCredit || request.needsStall()) && !application.hasStalled()))) {
+            return null;
+        }
+        for (Loan loan : request.options()) {
+            if (debt(loan.medium()).fitsCommon(loan.bytes(), exceededCredit && !consumes)) {
+                return new Offer(loan, false);
+            }
+        }
+        boolean mayTakeTurn = application.user().turn() == null && !exceededTurn
+                && (consumes || (application.hasStalled() && !exceededCredit));
+        for (Loan loan : request.options()) {
+            if ((hasTurn() || mayTakeTurn) && debt(loan.medium()).fitsExclusive(loan.bytes())) {
+                return new Offer(loan, true);
+            }
+        }
+        return null;
+    }
+
+    private Loan take(LoanRequest request, Offer offer) {
+        spentBytes += request.sizeBytes();
+        debt(offer.loan.medium()).add(offer.loan.bytes(), offer.isExclusive);
+        application.debtors().add(this);
+        application.user().owners().addAll(request.owners());
+        if (offer.isExclusive) {
+            application.user().setTurn(this);
+        }
+        return offer.loan;
+    }
+
+    private long creditBytes() {
+        spentBytes = Math.max(spentBytes, application.earnedBytes() - reserve.recentBytes());
+        return HELD_FACTOR * application.heldBytes() + application.earnedBytes() - spentBytes;
+    }
+
+    /** A worker's send can exceed what it holds, if it sends only for some of its deliveries. */
+    void coverAwaited() {
+        if (awaited instanceof LoanRequest request) {
+            long missingBytes = request.sizeBytes() - creditBytes();
+            spentBytes -= Math.max(0, missingBytes);
+        }
+    }
+
+    /** Ends its wait and returns its callback if the awaited request can succeed now. */
+    @Nullable
+    Runnable takeCallback() {
+        if (awaited == null || offer(awaited) == null) {
+            return null;
+        }
+        awaited = null;
+        return onAvailable;
+    }
+
+    boolean isWaiting() {
+        return awaited != null;
+    }
+
+    /** Repays up to this amount, and returns the rest. */
+    long repay(Medium medium, long bytes) {
+        long rest = debt(medium).repay(bytes);
+        if (!hasDebt()) {
+            exceededTurn = false;
+            endTurn();
+        }
+        return rest;
+    }
+
+    Debt debt(Medium medium) {
+        return medium == Medium.DISK ? disk : memory;
+    }
+
+    boolean hasDebt() {
+        return disk.bytes() > 0 || memory.bytes() > 0;
+    }
+
+    private boolean hasTurn() {
+        return application.user().turn() == this;
+    }
+
+    private void endTurn() {
+        if (hasTurn()) {
+            application.user().setTurn(null);
+        }
+    }
+
+    /** Forgets an alarm that has ended. */
+    void reset() {
+        spentBytes = 0;
+        exceededCredit = false;
+    }
+}

@@ -1,0 +1,18 @@
+package io.sluicemq.base.loan;
+
+import io.sluicemq.base.resource.Holder;
+import java.util.List;
+
+/**
+ * What a send needs in order to pass an alarm.
+ *
+ * @param sizeBytes the size of its messages, which is compared with the size of the application's deliveries
+ * @param options the loans of which any one suffices, in the order of preference
+ * @param owners the users whose queues it takes beyond their shares
+ * @param needsStall whether the alarm usually ends without consumers, so that only a stalled application borrows
+ */
+public record LoanRequest(long sizeBytes, List<Loan> options, List<Holder> owners, boolean needsStall) {
+
+    /** An amount of one reserve. */
+    public record Loan(Medium medium, long bytes) {}
+}

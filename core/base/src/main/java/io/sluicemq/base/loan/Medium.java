@@ -1,0 +1,6 @@
+package io.sluicemq.base.loan;
+
+/** Where a message takes space. Each medium has its own reserve. */
+public enum Medium {
+    DISK, MEMORY
+}

@@ -1,0 +1,241 @@
+package io.sluicemq.base.loan;
+
+import io.sluicemq.base.Loop;
+import io.sluicemq.base.OneShotTimer;
+import io.sluicemq.base.resource.Holder;
+import io.sluicemq.base.resource.Resource;
+import io.sluicemq.base.resource.ResourceLedger;
+import io.sluicemq.base.resource.ResourceUsage;
+import java.util.ArrayList;
+import java.util.Collections;
+import java.util.HashMap;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicBoolean;
+
+/**
+ * Lends disk space and memory to applications whose consumers must send before they can free any (decision 0680).
+ * Thread-safe. Its lock guards the whole package except {@link WorkerActivity}, and only sends under an alarm take it.
+ *
+ * <p>Invariant: a debt ends only when its user removes messages, when the limited users of its virtual host have shrunk
+ * to less than they held without it, or when the alarm ends. Returning a message, reconnecting and renaming end none, so
+ * they cannot take the broker beyond its shares by more than the reserve.
+ */
+public final class WorkerReserve {
+
+    /** An application has stalled if a send of it waits, and it removes nothing between two checks. */
+    private static final long STALL_CHECK_NANOS = TimeUnit.MILLISECONDS.toNanos(500);
+
+    private static final long REVIEW_DELAY_NANOS = TimeUnit.MILLISECONDS.toNanos(2);
+
+    /** Keeps the reviews to a small fraction of the loop's time, however many producers wait. */
+    private static final long REVIEW_DELAY_NANOS_PER_BORROWER = TimeUnit.MICROSECONDS.toNanos(20);
+
+    /** The borrowers of one virtual host. */
+    private static final class Host {
+        final Map<Holder, UserDebts> users = new HashMap<>();
+        final Map<WorkerActivity, ApplicationCredit> applications = new LinkedHashMap<>();
+
+        /** The disk space of its limited users at the latest sample that ended without a debt. */
+        long baselineBytes;
+
+        void forgive(Medium medium) {
+            applications.values().forEach(each -> each.repay(medium, Long.MAX_VALUE));
+            users.values().forEach(each -> each.abandoned(medium).repay(Long.MAX_VALUE));
+        }
+    }
+
+    private final Loop home;
+    private final OneShotTimer stallTimer;
+    private final AtomicBoolean reviewRequested = new AtomicBoolean();
+    private final Runnable requestReview = this::requestReview;
+    private final Debt.Halves disk = halves(Resource.WORKER_DISK);
+    private final Debt.Halves memory = halves(Resource.WORKER_MEMORY);
+    private final Map<Holder, WorkerActivity> activities = new HashMap<>();
+    private final Map<Holder, Host> hosts = new LinkedHashMap<>();
+    private Map<Holder, Long> limitedBytes = Map.of();
+    private Set<Holder> usersAtCeiling = Set.of();
+    private boolean memoryAlarm;
+    private boolean memoryAtCeiling;
+    private long recentBytes;
+    private int borrowers;
+
+    /** @param home the loop that runs the timers */
+    public WorkerReserve(Loop home, long memoryBytes) {
+        this.home = home;
+        this.stallTimer = new OneShotTimer(home);
+        memory.setCapacity(memoryBytes);
+        recentBytes = memoryBytes;
+    }
+
+    private static Debt.Halves halves(Resource resource) {
+        return new Debt.Halves(new ResourceLedger(resource, 0), new ResourceLedger(resource, 0));
+    }
+
+    // ---- connections
+
+    /** Returns the activity that all connections of an application share. Each must {@link #leave} once. */
+    public synchronized WorkerActivity join(Holder application) {
+        WorkerActivity activity = activities.computeIfAbsent(application, WorkerActivity::new);
+        activity.addConnections(1);
+        return activity;
+    }
+
+    /** Call after the connection has closed its borrowers. */
+    public synchronized void leave(WorkerActivity activity) {
+        if (activity.addConnections(-1) == 0) {
+            activities.remove(activity.application());
+            activity.setListener(null);
+            if (hosts.get(hostOf(activity)) instanceof Host host
+                    && host.applications.remove(activity) instanceof ApplicationCredit credit) {
+                credit.settle();
+            }
+        }
+    }
+
+    /** @param onAvailable runs on the home loop, and should only schedule a task */
+    public synchronized Borrower open(WorkerActivity activity, Runnable onAvailable) {
+        Host host = hosts.computeIfAbsent(hostOf(activity), name -> {
+            Host created = new Host();
+            created.baselineBytes = limitedBytes.getOrDefault(name, 0L);
+            return created;
+        });
+        UserDebts user = host.users.computeIfAbsent(activity.application().enclosing(Holder.Kind.USER),
+                name -> new UserDebts(this, name));
+        ApplicationCredit credit =
+                host.applications.computeIfAbsent(activity, _ -> new ApplicationCredit(this, activity, user));
+        Borrower borrower = new Borrower(this, credit, onAvailable);
+        credit.borrowers().add(borrower);
+        borrowers++;
+        activity.setListener(requestReview);
+        return borrower;
+    }
+
+    void remove(ApplicationCredit credit, Borrower borrower) {
+        credit.borrowers().remove(borrower);
+        credit.debtors().remove(borrower);
+        borrowers--;
+        if (credit.borrowers().isEmpty() && !memoryAlarm && !limitedBytes.containsKey(hostOf(credit.activity()))) {
+            credit.activity().setListener(null);
+        }
+        requestReview();
+    }
+
+    private static Holder hostOf(WorkerActivity activity) {
+        return activity.application().enclosing(Holder.Kind.VIRTUAL_HOST);
+    }
+
+    // ---- the alarms
+
+    /**
+     * Applies a sample of the disk.
+     *
+     * @param limited by virtual host, the space of those users of which a holder is at its share
+     * @param atCeiling the users of which even an empty queue is at its share
+     */
+    public synchronized void onDiskSampled(long reserveBytes, Map<Holder, Long> limited, Set<Holder> atCeiling) {
+        disk.setCapacity(reserveBytes);
+        recentBytes = Math.max(reserveBytes, memory.capacity());
+        limitedBytes = limited;
+        usersAtCeiling = atCeiling;
+        hosts.forEach((name, host) -> {
+            long bytes = limited.getOrDefault(name, 0L);
+            if (bytes < host.baselineBytes || disk.usedBy(name) == 0) {
+                host.baselineBytes = bytes;
+                host.forgive(Medium.DISK);
+            }
+        });
+        endAlarms();
+    }
+
+    /** @param atCeiling whether memory is so short that only the memory which a removal frees repays a loan */
+    public synchronized void onMemoryAlarm(boolean active, boolean atCeiling) {
+        memoryAlarm = active;
+        memoryAtCeiling = atCeiling;
+        endAlarms();
+    }
+
+    private void endAlarms() {
+        hosts.entrySet().removeIf(each -> !memoryAlarm && !limitedBytes.containsKey(each.getKey())
+                && reset(each.getValue()));
+        if (!hosts.isEmpty()) {
+            requestReview();
+        }
+    }
+
+    /** Returns whether nothing remains of the host. */
+    private boolean reset(Host host) {
+        for (ApplicationCredit credit : List.copyOf(host.applications.values())) {
+            credit.settle();
+            credit.reset();
+            credit.activity().expireRemovals();
+            if (credit.borrowers().isEmpty()) {
+                host.applications.remove(credit.activity());
+                credit.activity().setListener(null);
+            }
+        }
+        host.forgive(Medium.DISK);
+        host.forgive(Medium.MEMORY);
+        host.users.values().forEach(each -> each.owners().clear());
+        return host.applications.isEmpty();
+    }
+
+    boolean isAtCeiling(Medium medium, UserDebts user) {
+        return medium == Medium.MEMORY ? memoryAtCeiling : !Collections.disjoint(usersAtCeiling, user.owners());
+    }
+
+    // ---- waiting borrowers
+
+    void requestReview() {
+        if (!reviewRequested.get() && reviewRequested.compareAndSet(false, true)) {
+            home.execute(() -> home.schedule(reviewDelayNanos(), () -> {
+                reviewRequested.set(false);
+                review(false);
+            }));
+        }
+    }
+
+    private synchronized long reviewDelayNanos() {
+        return REVIEW_DELAY_NANOS + REVIEW_DELAY_NANOS_PER_BORROWER * borrowers;
+    }
+
+    /** Applies the repayments, and notifies the borrowers that can continue. */
+    private void review(boolean checksStalls) {
+        List<Runnable> ready = new ArrayList<>();
+        boolean needsCheck = false;
+        synchronized (this) {
+            List<ApplicationCredit> all =
+                    hosts.values().stream().flatMap(host -> host.applications.values().stream()).toList();
+            for (ApplicationCredit credit : all) {
+                credit.settle();
+                needsCheck |= checksStalls ? credit.checkStall() : credit.mayStall();
+            }
+            all.forEach(credit -> credit.takeCallbacks(ready));
+        }
+        if (needsCheck) {
+            stallTimer.start(STALL_CHECK_NANOS, () -> review(true));
+        }
+        ready.stream().distinct().forEach(Runnable::run);
+    }
+
+    // ---- its size
+
+    Debt.Halves of(Medium medium) {
+        return medium == Medium.DISK ? disk : memory;
+    }
+
+    /** Returns how many bytes of an application's latest removals count as credit. */
+    long recentBytes() {
+        return recentBytes;
+    }
+
+    /** Returns the state of a reserve, with the holders of its common half. */
+    public synchronized ResourceUsage usage(Medium medium) {
+        ResourceUsage common = of(medium).common().usage();
+        return new ResourceUsage(common.resource(), of(medium).capacity(), of(medium).used(), common.denials(),
+                common.holders());
+    }
+}

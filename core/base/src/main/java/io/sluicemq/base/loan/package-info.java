@@ -1,0 +1,5 @@
+/** The reserve from which workers borrow while their targets are at a share. Start at {@link WorkerReserve}. */
+@NullMarked
+package io.sluicemq.base.loan;
+
+import org.jspecify.annotations.NullMarked;

@@ -1,0 +1,354 @@
+package io.sluicemq.broker.engine;
+
+import static io.sluicemq.broker.engine.TestBroker.message;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.sluicemq.api.Completion;
+import io.sluicemq.api.auth.UserAccess;
+import io.sluicemq.api.auth.UserPrincipal;
+import io.sluicemq.api.consumer.Delivery;
+import io.sluicemq.api.message.Message;
+import io.sluicemq.api.session.BrokerSession.Transaction;
+import io.sluicemq.base.resource.Resource;
+import io.sluicemq.base.resource.ResourceUsage;
+import io.sluicemq.broker.engine.TestBroker.RecordingCallback;
+import io.sluicemq.broker.engine.TestBroker.TestClient;
+import io.sluicemq.broker.settings.AddressConfigKeys;
+import io.sluicemq.broker.settings.AddressFullPolicy;
+import io.sluicemq.broker.settings.AddressRule;
+import io.sluicemq.broker.settings.AddressSettings;
+import io.sluicemq.testkit.ExceedsLimit;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.function.BooleanSupplier;
+import java.util.stream.IntStream;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.EnumSource;
+import org.junit.jupiter.params.provider.ValueSource;
+
+/** Workers that send drain a full disk, and no client grows by consuming. */
+@Tag("full")
+class WorkerLoanTest {
+
+    private static final int DISK_BYTES = 4 << 20;
+    private static final int JOB_BYTES = 8_000;
+
+    /** How a worker sends and acknowledges. */
+    enum Style {
+        SAME_CONNECTION, OTHER_CONNECTION, ACKNOWLEDGES_FIRST, AUTOMATIC, TRANSACTION
+    }
+
+    private JournaledTestBroker broker = JournaledTestBroker.open(new JournaledTestBroker.Setup(2,
+            JournaledTestBroker.SMALL.withSegmentBytes(32 << 10).withCompaction(0.25, 1 << 30))
+            .withHosts(List.of("/", "other")).withMemory(2 << 20)
+            .withAddressSettings(new AddressSettings(List.of(AddressRule.of("limited")
+                    .with(AddressConfigKeys.MAX_SIZE_MESSAGES, 1L)
+                    .with(AddressConfigKeys.ADDRESS_FULL_POLICY, AddressFullPolicy.BLOCK)))));
+    private final TestClient owner = broker.connect(0);
+    private boolean persistent = true;
+    private int blockedNotices;
+
+    WorkerLoanTest() {
+        broker.disk.setCapacityBytes(DISK_BYTES);
+        broker.advanceMillis(500);
+        owner.declaresDurable("jobs", Map.of());
+        owner.declaresDurable("results", Map.of());
+    }
+
+    @AfterEach
+    void assertJournalWasNeverFull() {
+        assertThat(broker.states).isEmpty();
+    }
+
+    private Message job(String queue, int bytes) {
+        return message("", queue, "x".repeat(bytes), persistent, 0, Message.NO_TTL);
+    }
+
+    /** Lets time pass until the condition holds, for longer than the detection of a stall takes. */
+    private boolean await(BooleanSupplier condition) {
+        broker.advanceMillis(5);
+        for (int i = 0; i < 20 && !condition.getAsBoolean(); i++) {
+            broker.advanceMillis(100);
+        }
+        return condition.getAsBoolean();
+    }
+
+    private final class Sender {
+        final TestClient client;
+        final TestProducer producer;
+
+        Sender(TestClient client) {
+            this.client = client;
+            this.producer = new TestProducer(client.loop);
+        }
+
+        RecordingCallback<Void> start(Message message) {
+            return client.asks(reply -> {
+                Completion completion = client.completion(reply);
+                client.client.producers().publish(message, completion, producer);
+                completion.seal();
+            });
+        }
+
+        boolean sends(Message message) {
+            RecordingCallback<Void> confirm = start(message);
+            return await(() -> confirm.done) && confirm.error == null;
+        }
+
+        /** Sends jobs until one is blocked, and returns the number of the others. */
+        int fills(String queue) {
+            int sent = 0;
+            while (sends(job(queue, JOB_BYTES))) {
+                assertThat(++sent).isLessThan(2 * DISK_BYTES / JOB_BYTES);
+            }
+            return sent;
+        }
+    }
+
+    private int fill(String queue) {
+        return new Sender(owner).fills(queue);
+    }
+
+    /** Lowers the limits of the first virtual host until even its empty queues are blocked. */
+    private void fillOtherHost() {
+        TestClient other = broker.connect(1, "other");
+        other.declaresDurable("foreign", Map.of());
+        boolean was = persistent;
+        persistent = true;
+        new Sender(other).fills("foreign");
+        persistent = was;
+        assertThat(broker.queue("results").disk().isUserLimited()).isTrue();
+    }
+
+    /** Empties the queue of jobs, with one send for each, and returns their number. */
+    private int drain(Style style, String target, int bytes) {
+        TestClient client = broker.connect(1);
+        Sender sender = new Sender(style == Style.OTHER_CONNECTION ? broker.connect(0) : client);
+        int jobs = 0;
+        while (client.<Delivery>asks(reply -> client.client.consumers().get("jobs", style == Style.AUTOMATIC, reply))
+                .result() instanceof Delivery delivery) {
+            boolean isJob = delivery.message().bodyBytes() == JOB_BYTES;
+            if (isJob && style == Style.TRANSACTION) {
+                RecordingCallback<Void> commit = client.asks(reply -> {
+                    Transaction transaction = client.client.beginTransaction();
+                    transaction.publish(job(target, bytes));
+                    transaction.settle(List.of(delivery), Delivery.Outcome.ACCEPTED);
+                    transaction.commit(reply);
+                });
+                assertThat(await(() -> commit.done)).as("the commit of job %d", jobs).isTrue();
+                commit.result();
+            } else {
+                if (style == Style.ACKNOWLEDGES_FIRST) {
+                    client.settles(delivery, Delivery.Outcome.ACCEPTED).result();
+                }
+                assertThat(!isJob || sender.sends(job(target, bytes))).as("the send of job %d", jobs).isTrue();
+                if (style != Style.ACKNOWLEDGES_FIRST && style != Style.AUTOMATIC) {
+                    client.settles(delivery, Delivery.Outcome.ACCEPTED).result();
+                }
+            }
+            jobs += isJob ? 1 : 0;
+        }
+        blockedNotices = sender.client.lowCalls;
+        return jobs;
+    }
+
+    private long storedBytes(String queue) {
+        return broker.queue(queue).account().usedBytes();
+    }
+
+    private ResourceUsage reserve() {
+        return broker.engine.resources().usage().stream().filter(each -> each.resource() == Resource.WORKER_DISK)
+                .findFirst().orElseThrow();
+    }
+
+    @ParameterizedTest
+    @EnumSource
+    void shouldDrainIntoAnEmptyQueueAfterAnotherVirtualHostHasGrown(Style style) {
+        int jobs = fill("jobs");
+        fillOtherHost();
+
+        assertThat(drain(style, "results", JOB_BYTES - 500)).isGreaterThanOrEqualTo(jobs);
+        assertThat(blockedNotices).isZero();
+    }
+
+    @ParameterizedTest
+    @EnumSource
+    void shouldDrainAFullQueueThatReceivesFollowUps(Style style) {
+        int jobs = fill("jobs");
+
+        assertThat(drain(style, "jobs", 100)).isEqualTo(jobs + 1);
+        assertThat(blockedNotices).isZero();
+        assertThat(reserve().used()).isZero();
+    }
+
+    @ParameterizedTest
+    @EnumSource
+    void shouldDrainAQueueWithinItsShareIntoAFullOne(Style style) {
+        Sender sender = new Sender(owner);
+        IntStream.range(0, 40).forEach(_ -> sender.sends(job("jobs", JOB_BYTES)));
+        fill("results");
+        assertThat(broker.queue("jobs").disk().isLimited()).isFalse();
+
+        assertThat(drain(style, "results", JOB_BYTES - 500)).isEqualTo(40);
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {"jobs", "results"})
+    void shouldDrainTransientMessagesThatExceedTheMemory(String target) {
+        persistent = false;
+        int jobs = fill("jobs");
+        fillOtherHost();
+
+        assertThat(drain(Style.SAME_CONNECTION, target, JOB_BYTES - 500)).isGreaterThanOrEqualTo(jobs);
+    }
+
+    @Test
+    void shouldDrainAfterARestart() {
+        int jobs = fill("jobs");
+        fillOtherHost();
+        broker = broker.crashAndReopen();
+
+        assertThat(drain(Style.OTHER_CONNECTION, "results", 100)).isEqualTo(jobs);
+    }
+
+    @Test
+    void shouldNotGiveTheCreditToTheProducersThatAlreadyWait() {
+        int jobs = fill("jobs");
+        for (int i = 0; i < 30; i++) {
+            new Sender(broker.connect(i % 2)).start(job("jobs", JOB_BYTES));
+        }
+
+        assertThat(drain(Style.OTHER_CONNECTION, "jobs", JOB_BYTES / 2)).isEqualTo(jobs + 31);
+    }
+
+    @Test
+    void shouldCoverASendOfAHundredthOfTheCapacity() {
+        fill("jobs");
+        TestClient worker = broker.connect(1);
+        IntStream.range(0, 6).forEach(_ -> worker.gets("jobs"));
+        Sender sender = new Sender(worker);
+
+        for (int i = 0; i < 4; i++) {
+            assertThat(sender.sends(job("jobs", (int) broker.log().space().capacityBytes() / 400))).isTrue();
+        }
+    }
+
+    @Test
+    void shouldCompleteJobsWhoseFirstSendsHaveExhaustedTheCommonHalf() {
+        fill("jobs");
+        List<RecordingCallback<Void>> confirms = new ArrayList<>();
+        List<Sender> workers = IntStream.range(0, 40).mapToObj(i -> new Sender(broker.connect(i % 2))).toList();
+        List<Delivery> jobs = workers.stream().map(each -> each.client.gets("jobs")).toList();
+        workers.forEach(each -> each.start(job("jobs", 3_800)));
+        workers.forEach(each -> confirms.add(each.start(job("jobs", 3_800))));
+
+        List<Integer> open = new ArrayList<>(IntStream.range(0, workers.size()).boxed().toList());
+        while (!open.isEmpty()) {
+            assertThat(await(() -> open.stream().anyMatch(i -> confirms.get(i).done))).as("one of %s", open).isTrue();
+            open.removeIf(i -> confirms.get(i).done
+                    && workers.get(i).client.settles(jobs.get(i), Delivery.Outcome.ACCEPTED).done);
+        }
+    }
+
+    @Test
+    void shouldGrantProducerCreditOnceItsApplicationHoldsADelivery() {
+        fill("jobs");
+        TestClient worker = broker.connect(1);
+        TestCreditLink link = new TestCreditLink(worker, "", "jobs");
+        assertThat(link.asks(100, 1_000)).isZero();
+
+        worker.gets("jobs");
+        broker.advanceMillis(20);
+
+        assertThat(link.credit).isEqualTo(1);
+    }
+
+    @ParameterizedTest
+    @EnumSource(names = {"REQUEUED", "RETURNED", "INTERRUPTED"})
+    @ExceedsLimit("Loans of workers")
+    void shouldBoundAClientThatConsumesReturnsReconnectsAndRenamesItself(Delivery.Outcome outcome) {
+        fill("jobs");
+        long before = storedBytes("jobs");
+
+        for (int round = 0; round < 40; round++) {
+            TestClient hostile = broker.connectNamed(round % 2, "name" + "z".repeat(round));
+            List<Delivery> held = IntStream.range(0, 10).mapToObj(_ -> hostile.gets("jobs")).toList();
+            new Sender(hostile).fills("jobs");
+            hostile.settlesAll(held, outcome).result();
+            hostile.does(hostile.client.producers()::abortBlockedPublishes);
+            hostile.closes();
+        }
+
+        assertThat(storedBytes("jobs") - before).isPositive().isLessThan(broker.log().space().capacityBytes() / 32);
+        TestClient worker = broker.connect(1, UserPrincipal.named("honest", UserAccess.ALL));
+        Sender sender = new Sender(worker);
+        for (int i = 0; i < 100; i++) {
+            Delivery delivery = worker.gets("jobs");
+            assertThat(sender.sends(job("jobs", 1_000))).as("the send of a bystander").isTrue();
+            worker.settles(delivery, Delivery.Outcome.ACCEPTED).result();
+        }
+    }
+
+    @ParameterizedTest
+    @ValueSource(booleans = {true, false})
+    void shouldStopAClientThatFeedsItsOwnSourceAtTheCeiling(boolean persistentSource) {
+        TestClient foreign = broker.connect(1, UserPrincipal.named("foreign", UserAccess.ALL));
+        foreign.declaresDurable("source", Map.of());
+        fill("results");
+
+        for (int round = 0; round < 80; round++) {
+            TestClient hostile = broker.connectNamed(0, "name" + "z".repeat(round % 40));
+            for (int i = 0; i < 5; i++) {
+                hostile.publishes(message("", "source", "x".repeat(JOB_BYTES), persistentSource, 0, Message.NO_TTL));
+            }
+            Sender sender = new Sender(hostile);
+            while (hostile.gets("source") instanceof Delivery delivery) {
+                sender.sends(job("results", JOB_BYTES));
+                hostile.settles(delivery, Delivery.Outcome.ACCEPTED).result();
+            }
+            hostile.does(hostile.client.producers()::abortBlockedPublishes);
+            hostile.closes();
+        }
+
+        assertThat(storedBytes("results")).isLessThan(broker.log().space().capacityBytes() / 100 * 84);
+    }
+
+    @Test
+    void shouldNotGrowAForgottenQueueByTheTrafficOfItsApplication() {
+        Sender flood = new Sender(owner);
+        flood.fills("results");
+        IntStream.range(0, 20).forEach(_ -> flood.start(job("results", JOB_BYTES)));
+        long before = storedBytes("results");
+
+        Sender healthy = new Sender(owner);
+        for (int i = 0; i < 100; i++) {
+            assertThat(healthy.sends(job("jobs", JOB_BYTES))).isTrue();
+            owner.settles(owner.gets("jobs"), Delivery.Outcome.ACCEPTED).result();
+            broker.advanceMillis(i % 10 == 0 ? 3_000 : 100);
+        }
+
+        assertThat(storedBytes("results")).isEqualTo(before);
+    }
+
+    @Test
+    void shouldNotExceedAnExplicitLimitAndReturnTheLoanOfARejectedSend() {
+        owner.declaresDurable("limited", Map.of());
+        fill("jobs");
+        fillOtherHost();
+        owner.does(owner.client.producers()::abortBlockedPublishes);
+        Sender worker = new Sender(broker.connect(1));
+        worker.client.gets("jobs");
+        assertThat(worker.sends(job("limited", 100))).isTrue();
+        long borrowed = reserve().used();
+
+        assertThat(worker.sends(job("limited", 100))).isFalse();
+        worker.client.does(worker.client.client.producers()::abortBlockedPublishes);
+
+        assertThat(owner.depth("limited")).isEqualTo(1);
+        assertThat(reserve().used()).isEqualTo(borrowed);
+    }
+}
