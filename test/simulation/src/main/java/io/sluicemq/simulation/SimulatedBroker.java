@@ -57,7 +57,7 @@ public final class SimulatedBroker {
             long nowNanos, RandomGenerator random)
             throws IOException {
         this.random = random;
-        loops = new ManualLoopGroup(plan.loops());
+        loops = new ManualLoopGroup(plan.loops()).boundTouchedEntries();
         loops.passTime(Math.max(0, nowNanos - loops.nanoTime()));
         workers = new ManualWorkerScheduler(loops::nanoTime);
         store = RecoveredBrokerState.open(disk, plan.journal(), workers);

@@ -60,7 +60,8 @@ public final class BrokerBarrier {
         // A timeout runs only after the loop has read its sockets.
         return CompletableFuture.supplyAsync(() -> {
             boolean busy = (boolean) get(get(loop, "iteration"), "endRequested")
-                    || !((Collection<?>) get(get(context, "tasks"), "slicedTasks")).isEmpty()
+                    || !((Collection<?>) get(get(context, "tasks"), "atomicJobs")).isEmpty()
+                    || (boolean) get(loop.timeScheduler(), "roundScheduled")
                     || (int) get(get(get(storage, "journal"), "client"), "readsInFlight") > 0;
             var durable = new CompletableFuture<Void>();
             call(storage, "whenDurable", () -> durable.complete(null));

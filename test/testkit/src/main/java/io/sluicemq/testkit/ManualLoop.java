@@ -22,7 +22,7 @@ public final class ManualLoop implements Loop {
     private final ManualLoopGroup loops;
     private final int index;
     private final LoopTimeScheduler scheduler;
-    private final SimulatedWork work = new SimulatedWork();
+    private final SimulatedWork work;
     private final DeferredLoopWork iteration;
     private final ArrayDeque<Runnable> tasks = new ArrayDeque<>();
     private final TreeSet<ManualTimer> timers = new TreeSet<>(
@@ -35,6 +35,7 @@ public final class ManualLoop implements Loop {
         this.loops = loops;
         this.index = index;
         this.scheduler = new LoopTimeScheduler(this);
+        this.work = new SimulatedWork(scheduler);
         this.iteration = new DeferredLoopWork(this, () -> endRequested = true, loops.failures()::runGuarded,
                 (target, batch, size) -> {
                     loops.countHops(size - 1); // execute counts the batch as one

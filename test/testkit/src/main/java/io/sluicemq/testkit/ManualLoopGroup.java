@@ -15,6 +15,9 @@ import java.util.random.RandomGenerator;
  */
 public final class ManualLoopGroup {
 
+    /** The entries that one holder may touch in one iteration, which stand for 20 ms. See {@link TouchedEntries}. */
+    public static final int MAX_TOUCHED_ENTRIES = 20_000;
+
     /** The number of iterations after which a call reports a livelock. */
     private static final int MAX_ITERATIONS = 1_000_000;
 
@@ -44,6 +47,12 @@ public final class ManualLoopGroup {
 
     public int size() {
         return loops.size();
+    }
+
+    /** Enforces {@link #MAX_TOUCHED_ENTRIES} from now on. The test must then pace its own requests, as a connection does. */
+    public ManualLoopGroup boundTouchedEntries() {
+        loops.forEach(loop -> loop.work().bound());
+        return this;
     }
 
     /** Adds work of other threads that {@code runAll} runs when the loops are idle. It returns whether it had any. */
@@ -157,6 +166,7 @@ public final class ManualLoopGroup {
             current = null;
             TouchedEntries.observe(outer);
         }
+        loop.work().endIteration();
         if (failures.count() > expectedFailures) {
             throw new AssertionError("a task failed on loop " + loop.index(), failures.last());
         }

@@ -1,6 +1,7 @@
 package io.sluicemq.broker.checkpoint;
 
 import io.sluicemq.api.message.DuplicateId;
+import io.sluicemq.base.Job;
 import io.sluicemq.broker.host.VirtualHost;
 import io.sluicemq.broker.journal.DuplicateIdStore;
 import io.sluicemq.broker.journal.TopologyRecord;
@@ -53,28 +54,32 @@ public final class CheckpointChunks {
         return snapshot;
     }
 
-    /** Encodes the state that the host's home loop owns. Call on that loop. */
+    /** Returns a job that encodes the state that the host's home loop owns now. Call on that loop. */
+    public static Job topology(VirtualHost host, Consumer<List<ByteBuffer>> done) {
+        List<ByteBuffer> chunks = new ArrayList<>();
+        chunks.add(chunk(1 + Long.BYTES).put(CheckpointChunkType.HIGHEST_QUEUE).putLong(host.highestQueueId()));
+        List<ByteBuffer> rest = new ArrayList<>();
+        host.xa().records().forEach(branch -> rest.add(chunk(CheckpointChunkType.XA, branch.encode())));
+        host.extensions().forEach(each -> each.checkpoint((type, record) -> rest.add(chunk(type, record))));
+        return host.persistence().durableRecords(record -> {
+            byte[] bytes = record.encode();
+            if (chunks.getLast().remaining() < Integer.BYTES + bytes.length) {
+                chunks.add(chunk(Math.max(CHUNK_BYTES, 1 + Integer.BYTES + bytes.length))
+                        .put(CheckpointChunkType.TOPOLOGY));
+            }
+            chunks.getLast().putInt(bytes.length).put(bytes);
+        }, () -> {
+            chunks.forEach(ByteBuffer::flip);
+            chunks.addAll(rest);
+            done.accept(chunks);
+        });
+    }
+
+    /** Encodes that state in one step, for a caller that needs the routing table to stay the same. */
     public static List<ByteBuffer> topology(VirtualHost host) {
         List<ByteBuffer> chunks = new ArrayList<>();
-        chunks.add(chunk(1 + Long.BYTES).put(CheckpointChunkType.HIGHEST_QUEUE).putLong(host.highestQueueId()).flip());
-        ByteBuffer chunk = null;
-        for (TopologyRecord record : host.persistence().durableRecords()) {
-            byte[] bytes = record.encode();
-            if (chunk != null && chunk.remaining() < Integer.BYTES + bytes.length) {
-                chunks.add(chunk.flip());
-                chunk = null;
-            }
-            if (chunk == null) {
-                chunk = chunk(Math.max(CHUNK_BYTES, 1 + Integer.BYTES + bytes.length))
-                        .put(CheckpointChunkType.TOPOLOGY);
-            }
-            chunk.putInt(bytes.length).put(bytes);
-        }
-        if (chunk != null) {
-            chunks.add(chunk.flip());
-        }
-        host.xa().records().forEach(branch -> chunks.add(chunk(CheckpointChunkType.XA, branch.encode())));
-        host.extensions().forEach(each -> each.checkpoint((type, record) -> chunks.add(chunk(type, record))));
+        Job job = topology(host, chunks::addAll);
+        while (job.step()) {}
         return chunks;
     }
 

@@ -271,7 +271,7 @@ public final class CheckpointCoordinator {
         for (LoopContext from : contexts) {
             home.send(from.loop(), () -> from.tasks().afterAtomicJobs(() -> {
                 for (LoopContext to : contexts) {
-                    from.loop().send(to.loop(), () -> onBarrier(to));
+                    from.loop().send(to.loop(), () -> to.tasks().afterAtomicJobs(() -> onBarrier(to)));
                 }
             }));
         }
@@ -324,13 +324,11 @@ public final class CheckpointCoordinator {
             return;
         }
         VirtualHost host = all.get(next);
-        home.send(host.home().loop(), () -> {
-            List<ByteBuffer> chunks = CheckpointChunks.topology(host);
-            host.home().loop().send(home, () -> {
-                chunks.forEach(this::append);
-                collectHosts(all, next + 1);
-            });
-        });
+        home.send(host.home().loop(), () -> host.home().loop().jobs(Holder.BROKER).run(CheckpointChunks.topology(host,
+                chunks -> host.home().loop().send(home, () -> {
+                    chunks.forEach(this::append);
+                    collectHosts(all, next + 1);
+                }))));
     }
 
     private void collectQueues(int index) {

@@ -651,7 +651,7 @@ public final class BrokerEngine implements LinkBroker {
         return new AddressStateCollector(hosts, contexts, sessions).collect(virtualHost, name, blockedOnly);
     }
 
-    /** Runs {@code task} on the first loop once every loop has drained its waiting journal writes. */
+    /** Runs {@code task} on the first loop once every loop has ended its atomic jobs and drained its waiting journal writes. */
     private void afterWaitingWrites(int next, Runnable task) {
         if (next == contexts.length) {
             task.run();
@@ -659,8 +659,9 @@ public final class BrokerEngine implements LinkBroker {
         }
         LoopContext context = contexts[next];
         Loop home = contexts[0].loop();
-        home.send(context.loop(), () -> context.storage().journalBackpressure().afterWaitingWrites(
-                () -> context.loop().send(home, () -> afterWaitingWrites(next + 1, task))));
+        home.send(context.loop(), () -> context.tasks().afterAtomicJobs(
+                () -> context.storage().journalBackpressure().afterWaitingWrites(
+                        () -> context.loop().send(home, () -> afterWaitingWrites(next + 1, task)))));
     }
 
     LoopContext context(int index) {

@@ -59,6 +59,7 @@ final class QueueJournalAdapter implements QueueJournal {
     private boolean deletedFromFullJournal;
     private @Nullable JournalIndexBlockStore indexBlocks;
     private @Nullable AtomicJob discards;
+    private @Nullable AtomicJob settlements;
 
     QueueJournalAdapter(Queue queue, LoopTasks tasks, LoopStorage storage, LoopMemoryTracker memory,
             LoopCounters counters, LoopQueueHost queueHost) {
@@ -151,6 +152,19 @@ final class QueueJournalAdapter implements QueueJournal {
             discards = new AtomicJob(tasks, queue.jobs().holder());
         }
         discards.repeat(removeOne).start();
+    }
+
+    @Override
+    public void deferSettlement(Runnable step) {
+        if (settlements == null) {
+            settlements = new AtomicJob(tasks, queue.jobs().holder());
+        }
+        settlements.then(step).start();
+    }
+
+    @Override
+    public boolean hasDeferredSettlements() {
+        return settlements != null && settlements.hasSteps();
     }
 
     @Override

@@ -4,6 +4,7 @@ import static java.util.Objects.requireNonNull;
 
 import io.sluicemq.api.auth.UserPrincipal;
 import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
+import io.sluicemq.base.Job;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.broker.eventloop.QueueProxy;
@@ -27,7 +28,7 @@ import org.jspecify.annotations.Nullable;
  * Resolves each queue's slow consumer settings from its user, name or topic bindings, and its terms as a subscription,
  * and sends changes to the queue. Owned by the topology's loop.
  *
- * <p>Invariant: after each change, the value last sent to a queue matches the routing table and address settings.
+ * <p>Invariant: after each change and its job, the value last sent to a queue matches the routing table and address settings.
  */
 @LoopOwned
 final class SlowConsumerSettingsUpdater {
@@ -68,7 +69,15 @@ final class SlowConsumerSettingsUpdater {
                 subscriptions.onBound(requireNonNull(table.queue(binding.destination())), binding, settings);
             }
         }));
-        table.queues().forEach(this::refresh);
+    }
+
+    /** Sends the queues their settings in a job. It must follow {@link #settings}. */
+    void refreshAll(VirtualHost host, Runnable done) {
+        home.jobs(host.holder()).run(Job.<QueueProxy>forEach(host.table().queues(), proxy -> {
+            if (host.table().queue(proxy.queue().name()) == proxy) {
+                refresh(proxy);
+            }
+        }, done));
     }
 
     SubscriptionRegistry subscriptions() {
@@ -78,12 +87,14 @@ final class SlowConsumerSettingsUpdater {
     void restored(RoutingTable<QueueProxy> table) {
         table.queues().forEach(subscriptions::onRestored);
         settings(settings, table);
+        table.queues().forEach(this::refresh);
     }
 
     /** Applies the present groups and permissions of the users. */
-    void accessChanged(RoutingTable<QueueProxy> table) {
+    void accessChanged(VirtualHost host) {
         if (!settings.subscribers().isEmpty() || subscriptions.dependsOnPermissions()) {
-            settings(settings, table);
+            settings(settings, host.table());
+            refreshAll(host, () -> {});
         }
     }
 

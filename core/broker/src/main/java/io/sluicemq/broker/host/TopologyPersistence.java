@@ -7,6 +7,7 @@ import io.sluicemq.api.admin.Counter;
 import io.sluicemq.api.topology.Ownership;
 import io.sluicemq.api.topology.QueueKind;
 import io.sluicemq.api.topology.QueueOperation;
+import io.sluicemq.base.Job;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.base.SnapshotRef;
@@ -25,9 +26,11 @@ import io.sluicemq.broker.routing.Exchange;
 import io.sluicemq.broker.routing.HeapSizeEstimator;
 import io.sluicemq.broker.routing.RoutingTable;
 import io.sluicemq.broker.routing.RoutingTableUpdateResult;
+import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Set;
+import java.util.function.Consumer;
 import java.util.function.Predicate;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
@@ -50,34 +53,43 @@ public final class TopologyPersistence {
         this.published = published;
     }
 
-    /** The records that describe the durable part of the topology, for a checkpoint. */
-    public List<TopologyRecord> durableRecords() {
+    /** Returns a job that lists the records of the topology that is durable now, for a checkpoint. */
+    public Job durableRecords(Consumer<TopologyRecord> out, Runnable done) {
         loop.assertCurrent();
         RoutingTable<QueueProxy> table = published.get();
-        List<TopologyRecord> records = new ArrayList<>(writer.addresses().durableRecords());
         RoutingTable<QueueProxy> defaults = RoutingTable.withDefaults();
-        for (Exchange<QueueProxy> exchange : table.exchanges()) {
+        ArrayDeque<Job> parts = new ArrayDeque<>();
+        parts.add(Job.forEach(writer.addresses().durableRecords(), out, () -> {}));
+        parts.add(Job.<Exchange<QueueProxy>>forEach(table.exchanges(), exchange -> {
             if (writer.isJournaled(exchange.spec()) && defaults.exchange(exchange.name()) == null) {
-                records.add(declared(exchange));
+                out.accept(declared(exchange));
             }
-        }
-        for (QueueProxy proxy : table.queues()) {
+            // The bindings follow all exchanges and queues.
+            parts.add(Job.<Binding>forEach(exchange.bindings(), binding -> {
+                if (writer.isJournaled(table, binding)) {
+                    out.accept(Bound.of(host.name(), binding.toSpec(), writer.budget().userOf(binding)));
+                }
+            }, () -> {}));
+        }, () -> {}));
+        parts.add(Job.<QueueProxy>forEach(table.queues(), proxy -> {
             if (proxy.queue().isJournaled()) {
-                records.add(writer.declared(proxy));
+                out.accept(writer.declared(proxy));
                 long originalId = proxy.queue().persistence().originalId();
                 if (originalId != proxy.queue().id()) {
-                    records.add(new TopologyRecord.QueueImported(proxy.queue().id(), originalId));
+                    out.accept(new TopologyRecord.QueueImported(proxy.queue().id(), originalId));
                 }
             }
-        }
-        for (Exchange<QueueProxy> exchange : table.exchanges()) {
-            for (Binding binding : exchange.bindings()) {
-                if (writer.isJournaled(table, binding)) {
-                    records.add(Bound.of(host.name(), binding.toSpec(), writer.budget().userOf(binding)));
-                }
+        }, () -> {}));
+        return () -> {
+            if (parts.isEmpty()) {
+                done.run();
+                return false;
             }
-        }
-        return records;
+            if (!parts.element().step()) {
+                parts.remove();
+            }
+            return true;
+        };
     }
 
     /** Returns whether a queue is neither durable nor tied to its clients, so that only a restart ends it. */

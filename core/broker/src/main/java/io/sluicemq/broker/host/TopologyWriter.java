@@ -15,9 +15,11 @@ import io.sluicemq.api.topology.TopologyOperations.ExchangeSpec;
 import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
 import io.sluicemq.api.topology.TopologyOperations.QueueStatus;
 import io.sluicemq.base.LoopOwned;
+import io.sluicemq.base.LoopTimeScheduler;
 import io.sluicemq.base.SnapshotRef;
 import io.sluicemq.base.resource.Holder;
 import io.sluicemq.base.resource.Share;
+import io.sluicemq.broker.eventloop.AtomicJob;
 import io.sluicemq.broker.eventloop.CrossLoopCallback;
 import io.sluicemq.broker.eventloop.LoopContext;
 import io.sluicemq.broker.eventloop.QueueProxy;
@@ -222,7 +224,28 @@ public final class TopologyWriter {
 
     public void deleteExchange(String name, boolean ifUnused, CrossLoopCallback<@Nullable Void> response) {
         // publish() journals the deletion and everything it cascades to.
-        apply(published.get().deleteExchange(name, ifUnused), null, true, Kind.EXCHANGE, name, response);
+        Runnable delete =
+                () -> apply(published.get().deleteExchange(name, ifUnused), null, true, Kind.EXCHANGE, name, response);
+        if (!ifUnused && published.get().exchange(name) instanceof Exchange<QueueProxy> exchange
+                && exchange.bindingCount() > LoopTimeScheduler.UNMEASURED_ENTRIES
+                && RoutingTable.withDefaults().exchange(name) == null) {
+            // A subscription keeps its binding until it can be bound to its topic instead.
+            unbindInJob(exchange.bindings(),
+                    each -> !(published.get().queue(each.destination()) instanceof QueueProxy queue
+                            && queue.ownership().is(Ownership.Kind.SUBSCRIPTION)),
+                    delete);
+        } else {
+            delete.run();
+        }
+    }
+
+    /** Removes bindings ahead of their queue or exchange, whose deletion would remove all of them in one step. */
+    void unbindInJob(List<Binding> bindings, Predicate<Binding> selected, Runnable done) {
+        new AtomicJob(home.tasks(), host.holder()).forEach(bindings, each -> {
+            if (selected.test(each)) {
+                publishRemoval(published.get().unbind(each));
+            }
+        }).then(done).start();
     }
 
     public void bind(QueueOwner session, BindingSpec spec, CrossLoopCallback<@Nullable Void> response) {
@@ -489,8 +512,10 @@ public final class TopologyWriter {
                 queue.loop().send(home.loop(), retry);
             } else {
                 queue.markUsed();
-                QueueStatus status = queue.status();
-                existing.whenDurable(() -> response.done(queue.loop(), status));
+                queue.afterSettlements(() -> {
+                    QueueStatus status = queue.status();
+                    existing.whenDurable(() -> response.done(queue.loop(), status));
+                });
             }
         });
     }

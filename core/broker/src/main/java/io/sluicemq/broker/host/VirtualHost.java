@@ -14,8 +14,10 @@ import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
 import io.sluicemq.base.ConcurrentCounter;
 import io.sluicemq.base.Job;
 import io.sluicemq.base.Loop;
+import io.sluicemq.base.LoopTimeScheduler;
 import io.sluicemq.base.PerNameCounter;
 import io.sluicemq.base.SnapshotRef;
+import io.sluicemq.base.TouchedEntries;
 import io.sluicemq.base.resource.Holder;
 import io.sluicemq.base.resource.Resource;
 import io.sluicemq.base.resource.Share;
@@ -274,7 +276,7 @@ public final class VirtualHost implements RoutingView {
     }
 
     /** Visits the queues of the routing table in a job on each loop. Call on the topology's loop, where {@code done} runs. */
-    void forEachQueue(Consumer<Queue> action, Runnable done) {
+    private void forEachQueue(Consumer<Queue> action, Runnable done) {
         Completion all = Completion.of(home.loop(), _ -> done.run());
         List<QueueProxy> queues = table.get().queues();
         for (LoopContext context : contexts) {
@@ -505,7 +507,7 @@ public final class VirtualHost implements RoutingView {
 
     /** Applies changed groups to the subscriptions of their members. May be called from any thread. */
     public void accessChanged() {
-        home.loop().execute(() -> slowConsumerSettings.accessChanged(table.get()));
+        home.loop().execute(() -> slowConsumerSettings.accessChanged(this));
     }
 
     /** Applies the groups of an external user to its recovered subscriptions. May be called on any loop. */
@@ -742,14 +744,14 @@ public final class VirtualHost implements RoutingView {
         }
         CompletableFuture<Void> configured = new CompletableFuture<>();
         queuesConfigured = configured;
-        forEachQueue(queue -> {
+        slowConsumerSettings.refreshAll(this, () -> forEachQueue(queue -> {
             AddressSettings latest = settings.get(); // the job of a later change may have visited the queue already
             queue.reconfigure(latest);
             queue.limits(latest.limitsOf(queue.spec()));
         }, () -> {
             onQueuesConfigured(before, next, applied);
             configured.complete(null);
-        });
+        }));
     }
 
     private void onQueuesConfigured(AddressSettings before, AddressSettings next,
@@ -851,8 +853,24 @@ public final class VirtualHost implements RoutingView {
     void resumeChanges() {
         journalFull = false;
         while (!postponed.isEmpty() && !journalFull) {
+            if (!home.loop().jobs(holder).hasTimeFor(TouchedEntries.PER_OBJECT)) {
+                home.loop().jobs(holder).execute(this::resumeChanges);
+                return;
+            }
             postponed.pollFirst().run();
         }
+    }
+
+    /** Runs the deletion of a queue once jobs have done the part that grows with its contents. Call on the queue's loop. */
+    public void prepareRemoval(Queue queue, Runnable remove) {
+        int bindings = table.get().countBindingsToQueue(queue.name());
+        if (bindings <= 1 || (bindings <= LoopTimeScheduler.UNMEASURED_ENTRIES && queue.jobs().hasTimeFor(bindings))) {
+            queue.prepareToClear(remove);
+            return;
+        }
+        queue.loop().send(home.loop(), () -> topology.unbindInJob(table.get().bindingsToQueue(queue.name()),
+                _ -> table.get().queue(queue.name()) instanceof QueueProxy listed && listed.queue() == queue,
+                () -> home.loop().send(queue.loop(), () -> queue.prepareToClear(remove))));
     }
 
     /** Responds through the topology's loop, so that the routing table reflects earlier removals by then. */

@@ -4,6 +4,7 @@ import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.broker.eventloop.LoopQueries;
 import io.sluicemq.broker.eventloop.LoopStorage;
+import io.sluicemq.broker.eventloop.QueueProxy;
 import io.sluicemq.broker.queue.Queue;
 import io.sluicemq.broker.routing.Binding;
 import java.util.Collection;
@@ -42,7 +43,9 @@ public final class VirtualHostDeletion {
 
     private CompletableFuture<Void> removeAll() {
         TopologyWriter topology = host.topology();
-        return LoopQueries.<Void>start(home, done -> host.forEachQueue(Queue::remove, () -> done.complete(null)))
+        return LoopQueries.query(home, () -> host.table().queues())
+                .thenCompose(queues -> LoopQueries.query(home.jobs(host.holder()), queues, this::remove))
+                .thenCompose(removals -> LoopQueries.all(removals.stream()))
                 .thenCompose(_ -> host.xa().clear())
                 .thenCompose(_ -> awaitDurable())
                 .thenCompose(_ -> LoopQueries.all(host.extensions().stream().map(HostExtension::delete)))
@@ -54,6 +57,19 @@ public final class VirtualHostDeletion {
                 .thenCompose(_ -> forEach(host::storage,
                         storage -> storage.loop().execute(host.queueHost(storage.loop().index())::close)))
                 .thenCompose(_ -> awaitDurable());
+    }
+
+    private CompletableFuture<Void> remove(QueueProxy proxy) {
+        CompletableFuture<Void> done = new CompletableFuture<>();
+        Queue queue = proxy.queue();
+        proxy.run(home, () -> host.prepareRemoval(queue, () -> {
+            try {
+                queue.remove();
+            } finally {
+                queue.loop().send(home, () -> done.complete(null));
+            }
+        }));
+        return done;
     }
 
     private List<Binding> bindings() {

@@ -16,6 +16,7 @@ import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.base.RateLimiter;
 import io.sluicemq.base.SnapshotRef;
+import io.sluicemq.base.TouchedEntries;
 import io.sluicemq.base.resource.Holder;
 import io.sluicemq.broker.observe.metrics.FailureLog;
 import io.sluicemq.broker.queue.context.QueueDefinition;
@@ -581,6 +582,31 @@ public final class Queue implements MessageContainer {
     @Override
     public void shrink(long maxBytes) {
         parts.store().shrink(maxBytes);
+    }
+
+    /** Runs a request that counts or removes messages, once the settlements that preceded it have been applied. */
+    public void afterSettlements(Runnable request) {
+        if (journal().hasDeferredSettlements()) {
+            journal().deferSettlement(request);
+        } else {
+            request.run();
+        }
+    }
+
+    /** Runs a purge or deletion when the loop has time, after a job has ended the redelivery delays without dispatching. */
+    public void prepareToClear(Runnable clear) {
+        if (parts.redeliveries().size() == 0 && jobs().hasTimeFor(TouchedEntries.PER_OBJECT)) {
+            clear.run();
+            return;
+        }
+        parts.dispatcher().hold();
+        parts.redeliveries().requeueAllInJob(() -> {
+            try {
+                clear.run();
+            } finally {
+                parts.dispatcher().release();
+            }
+        });
     }
 
     /** Drops the ready and scheduled messages and returns their number. */

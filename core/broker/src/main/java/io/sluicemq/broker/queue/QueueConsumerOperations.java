@@ -135,6 +135,13 @@ public final class QueueConsumerOperations {
         queue.dispatcher().reoffer(consumer);
     }
 
+    /** Runs a cancellation in a job. Deliveries are suspended until then, so that the consumer receives no more. */
+    public void cancelInJob(Runnable cancel) {
+        queue.dispatcher().hold();
+        queue.jobs().execute(cancel);
+        queue.jobs().execute(queue.dispatcher()::release);
+    }
+
     /** Removes a consumer; its deliveries stay unsettled. */
     public void cancel(QueueConsumer consumer) {
         cancel(consumer, false);
@@ -197,7 +204,7 @@ public final class QueueConsumerOperations {
 
     void end(QueueConsumer consumer) {
         consumer.end();
-        queue.undeliverable().onConsumerEnded(consumer, queue.ready());
+        queue.undeliverable().onConsumerEnded(consumer, queue.ready(), queue.jobs());
         queue.groups().onConsumerEnded(consumer);
         queue.dispatcher().onConsumerEnded(consumer);
         if (consumer.refusals() > 0) {

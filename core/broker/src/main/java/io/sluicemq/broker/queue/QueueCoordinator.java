@@ -205,9 +205,12 @@ public final class QueueCoordinator extends QueueState {
     }
 
     void setOptions(QueueOptions effective) {
+        boolean backOffChanged = !options().redelivery().equals(effective.redelivery());
         optionsRef().publish(effective);
         expiry.configure(effective);
-        redeliveries().reschedule();
+        if (backOffChanged) {
+            redeliveries().reschedule();
+        }
     }
 
     @Override
@@ -349,7 +352,14 @@ public final class QueueCoordinator extends QueueState {
     public void onSettled(QueueEntry entry, Delivery.Outcome outcome, @Nullable Completion completion,
             boolean committed) {
         assert loop().isCurrent();
-        store.settle(entry, outcome, completion, committed);
+        if (!DeferredSettlements.tryDefer(this, entry, committed)) {
+            store.settle(entry, outcome, completion, committed);
+        }
+    }
+
+    @Override
+    public void onDeferredSettlement(QueueEntry entry, @Nullable Completion completion) {
+        DeferredSettlements.apply(this, entry, completion);
     }
 
     @Override

@@ -250,6 +250,10 @@ public final class RoutingTable<Q> {
         return toQueues.getOrElse(name, PersistentSet.empty()).toList();
     }
 
+    public int countBindingsToQueue(String name) {
+        return toQueues.getOrElse(name, PersistentSet.empty()).size();
+    }
+
     public boolean hasBindingsToQueue(String name) {
         return !toQueues.getOrElse(name, PersistentSet.empty()).isEmpty();
     }

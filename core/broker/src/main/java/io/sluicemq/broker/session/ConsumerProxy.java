@@ -6,6 +6,7 @@ import io.sluicemq.api.consumer.ConsumerHandle;
 import io.sluicemq.api.consumer.ConsumerSpec;
 import io.sluicemq.api.consumer.ConsumerTarget;
 import io.sluicemq.base.LoopOwned;
+import io.sluicemq.base.TouchedEntries;
 import io.sluicemq.broker.eventloop.CrossLoopCallback;
 import io.sluicemq.broker.eventloop.QueueProxy;
 import io.sluicemq.broker.queue.Queue;
@@ -64,14 +65,23 @@ final class ConsumerProxy implements ConsumerHandle, QueueConsumer.Owner {
         session.consumers().removeConsumer(this);
         boolean interrupted = session.isInterrupted();
         session.runOn(proxy, callback, (Queue queue, CrossLoopCallback<@Nullable Void> response) -> {
-            queue.consumers().cancel(consumer, interrupted);
-            if (queue.isRemoved()) {
-                // The queue was auto-deleted; respond only after the routing table reflects that.
-                consumer.afterDeliveries(() -> session.host().respondAfterRemoval(queue.loop(), response, null));
+            if (queue.options().autoDelete() && !queue.jobs().hasTimeFor(TouchedEntries.PER_OBJECT)) {
+                // The end of one client can delete thousands of queues.
+                queue.consumers().cancelInJob(() -> cancel(queue, interrupted, response));
             } else {
-                consumer.afterDeliveries(() -> response.done(queue.loop(), null));
+                cancel(queue, interrupted, response);
             }
         });
+    }
+
+    private void cancel(Queue queue, boolean interrupted, CrossLoopCallback<@Nullable Void> response) {
+        queue.consumers().cancel(consumer, interrupted);
+        if (queue.isRemoved()) {
+            // The queue was auto-deleted; respond only after the routing table reflects that.
+            consumer.afterDeliveries(() -> session.host().respondAfterRemoval(queue.loop(), response, null));
+        } else {
+            consumer.afterDeliveries(() -> response.done(queue.loop(), null));
+        }
     }
 
     @Override

@@ -29,10 +29,12 @@ import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.base.LoopTimeScheduler;
 import io.sluicemq.base.Quota;
+import io.sluicemq.base.TouchedEntries;
 import io.sluicemq.base.resource.ApplicationName;
 import io.sluicemq.base.resource.Holder;
 import io.sluicemq.base.resource.Resource;
 import io.sluicemq.base.resource.Share;
+import io.sluicemq.broker.eventloop.AtomicJob;
 import io.sluicemq.broker.eventloop.CrossLoopCallback;
 import io.sluicemq.broker.eventloop.LoopContext;
 import io.sluicemq.broker.eventloop.LoopQueries;
@@ -332,7 +334,7 @@ public final class ServerSession implements BrokerSession, QueueOwner, UnsentMes
     /** Applies permissions that have changed for this session alone. */
     void recheckAccess() {
         if (accessChanged() instanceof List<ConsumerProxy> all) {
-            LoopQueries.query(context.loop(), all,
+            LoopQueries.query(context.loop().jobs(holder()), all,
                     consumer -> LoopQueries.guarded(context.loop(), consumer::accessChanged));
         }
     }
@@ -382,17 +384,25 @@ public final class ServerSession implements BrokerSession, QueueOwner, UnsentMes
         consumers.closeReplyAddresses();
         Completion ended = Completion.of(context.loop(), _ -> finishClose(callback));
         Callback<@Nullable Void> stepDone = Callback.always(() -> ended.succeed(context.loop()));
+        AtomicJob closing = new AtomicJob(context.tasks(), holder());
         for (ConsumerProxy handle : consumers.snapshot()) {
             ended.addPending();
-            handle.cancel(stepDone);
+            closing.add(_ -> {
+                handle.cancel(stepDone);
+                return TouchedEntries.PER_OBJECT;
+            });
         }
+        closing.then(() -> deleteOwned(ended, stepDone)).start();
+    }
+
+    private void deleteOwned(Completion ended, Callback<@Nullable Void> stepDone) {
         // Owned queues do not survive a stop, and deleting them could delete a durable auto-delete exchange.
         for (QueueProxy owned : host.isStopping() ? List.<QueueProxy>of() : List.copyOf(ownedQueues)) {
             ended.addPending();
-            runOn(owned, stepDone, (queue, response) -> {
+            runOn(owned, stepDone, (queue, response) -> host.prepareRemoval(queue, () -> {
                 queue.remove();
                 host.respondAfterRemoval(queue.loop(), response, null);
-            });
+            }));
         }
         for (String topic : addresses.temporaryTopics()) {
             ended.addPending();

@@ -31,7 +31,6 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.function.BiConsumer;
-import java.util.function.Consumer;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
@@ -357,7 +356,9 @@ public final class SessionTopology implements TopologyOperations {
             Runnable inspect = () -> {
                 Queue queue = proxy.queue();
                 queue.markUsed();
-                response.complete(queue.loop(), queue.isRemoved() ? host.noQueue(name) : null, queue.status());
+                queue.afterSettlements(
+                        () -> response.complete(queue.loop(), queue.isRemoved() ? host.noQueue(name) : null,
+                                queue.status()));
             };
             if (proxy.home().loop() == loop) {
                 // Run after work already sent to the queue, which the caller may have seen confirmed.
@@ -381,6 +382,12 @@ public final class SessionTopology implements TopologyOperations {
         }
     }
 
+    private void runAfterSettlements(QueueProxy proxy, Callback<Long> callback,
+            BiConsumer<Queue, CrossLoopCallback<Long>> request) {
+        session.runOn(proxy, callback,
+                (queue, response) -> queue.afterSettlements(() -> request.accept(queue, response)));
+    }
+
     @Override
     public void deleteQueue(String name, boolean ifUnused, boolean ifEmpty, Callback<Long> callback) {
         // Without this, the owner of a temporary queue that is already deleted would be refused.
@@ -389,9 +396,8 @@ public final class SessionTopology implements TopologyOperations {
             return;
         }
         if (accessibleQueue(name, callback) instanceof QueueProxy proxy) {
-            session.runOn(proxy, callback, (queue, response) -> {
-                Consumer<@Nullable BrokerError> delete = refusal -> {
-                    long messages = queue.gauges().ready();
+            runAfterSettlements(proxy, callback, (queue, response) -> {
+                BiConsumer<@Nullable BrokerError, Long> delete = (refusal, messages) -> {
                     BrokerError error = refusal != null ? refusal : queue.removeIf(ifUnused, ifEmpty);
                     if (error != null) {
                         response.failed(queue.loop(), error);
@@ -401,9 +407,16 @@ public final class SessionTopology implements TopologyOperations {
                 };
                 BrokerError locked = checkLock(queue);
                 if (locked != null || ifEmpty || (ifUnused && queue.status().consumers() > 0)) {
-                    delete.accept(locked); // no message is lost
+                    delete.accept(locked, 0L); // no message is lost
                 } else {
-                    host.beforeClear(queue, delete);
+                    host.beforeClear(queue, refusal -> {
+                        long messages = queue.gauges().ready();
+                        if (refusal != null || ifUnused) { // a consumer could arrive after the bindings have been removed
+                            delete.accept(refusal, messages);
+                        } else {
+                            host.prepareRemoval(queue, () -> delete.accept(null, messages));
+                        }
+                    });
                 }
             });
         }
@@ -415,7 +428,7 @@ public final class SessionTopology implements TopologyOperations {
             return;
         }
         if (accessibleQueue(name, callback) instanceof QueueProxy proxy) {
-            session.runOn(proxy, callback, (queue, response) -> {
+            runAfterSettlements(proxy, callback, (queue, response) -> {
                 if (queue.isRemoved()) {
                     response.failed(queue.loop(), host.noQueue(name));
                 } else if (checkLock(queue) instanceof BrokerError locked) {
@@ -425,8 +438,10 @@ public final class SessionTopology implements TopologyOperations {
                         if (refusal != null || queue.isRemoved()) {
                             response.failed(queue.loop(), refusal != null ? refusal : host.noQueue(name));
                         } else {
-                            long messages = queue.purge();
-                            proxy.whenDiscarded(() -> response.done(queue.loop(), messages));
+                            queue.prepareToClear(() -> {
+                                long messages = queue.purge();
+                                proxy.whenDiscarded(() -> response.done(queue.loop(), messages));
+                            });
                         }
                     });
                 }

@@ -112,7 +112,7 @@ class FlowScheduleIT {
             this.seed = seed;
             random = new SplittableRandom(seed);
             changing = random.nextBoolean();
-            loops = new ManualLoopGroup(2 + random.nextInt(2));
+            loops = new ManualLoopGroup(2 + random.nextInt(2)).boundTouchedEntries();
             BrokerConfig config = new BrokerConfig(List.of("/"), 1L << 40, () -> "name-" + random.nextLong());
             if (random.nextInt(3) == 0) {
                 config = config.withVirtualHostLimits(Map.of("/", limits(rule("/", AddressFullPolicy.BLOCK))));

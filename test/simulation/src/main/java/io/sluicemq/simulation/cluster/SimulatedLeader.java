@@ -31,7 +31,7 @@ final class SimulatedLeader {
 
     private final ClusterSimulation simulation;
     private final Epoch epoch;
-    private final ManualLoopGroup loops = new ManualLoopGroup(2);
+    private final ManualLoopGroup loops = new ManualLoopGroup(2).boundTouchedEntries();
     private final NestedWorkerScheduler workers;
     private BrokerEngine engine;
 

@@ -70,7 +70,7 @@ public final class Scenario {
     static final int TICKS_PER_SECOND = 10;
     static final AdminCaller OPERATOR = new AdminCaller(UserPrincipal.named("operator", UserAccess.ALL), "test");
 
-    final ManualLoopGroup loops = new ManualLoopGroup(2);
+    final ManualLoopGroup loops = new ManualLoopGroup(2).boundTouchedEntries();
     final BrokerEngine engine;
     final BrokerAdmin admin;
     final List<ScenarioProducer> producers = new ArrayList<>();

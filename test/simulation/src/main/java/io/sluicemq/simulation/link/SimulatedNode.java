@@ -71,7 +71,7 @@ final class SimulatedNode {
     }
 
     private void start() {
-        group = new ManualLoopGroup(profile.loops());
+        group = new ManualLoopGroup(profile.loops()).boundTouchedEntries();
         group.passTime(simulation.elapsedNanos());
         loops.clear();
         IntStream.range(0, group.size()).mapToObj(group::get).forEach(loops::add);

@@ -2,6 +2,8 @@ package io.sluicemq.broker.queue.consumer;
 
 import static java.util.Objects.requireNonNull;
 
+import io.sluicemq.base.Job;
+import io.sluicemq.base.Jobs;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.base.resource.Holder;
 import io.sluicemq.base.resource.Share;
@@ -11,6 +13,7 @@ import io.sluicemq.broker.queue.entry.QueueConsumer;
 import io.sluicemq.broker.queue.entry.QueueEntry;
 import io.sluicemq.broker.queue.index.PagedIndex;
 import io.sluicemq.broker.queue.index.ReadyMessages;
+import io.sluicemq.broker.queue.index.ResidentMessageList;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.LinkedHashMap;
@@ -169,20 +172,33 @@ public final class UndeliverableHereIndex {
     }
 
     /** Removes a consumer's marks from ready messages. Those on unsettled messages are removed lazily. */
-    public void onConsumerEnded(QueueConsumer consumer, ReadyMessages ready) {
+    public void onConsumerEnded(QueueConsumer consumer, ReadyMessages ready, Jobs jobs) {
         if (!(byConsumer.remove(consumer) instanceof Marks marks)) {
             return;
         }
         pagedBytes -= marks.paged.heapBytes();
         marks.charge.set(0);
         for (int level = 0; level < ready.levels(); level++) {
-            ready.forEachResident(level, entry -> {
-                if (entry.isRefusedBy(consumer)) {
-                    QueueConsumer[] live = live(requireNonNull(entry.refusedBy()));
-                    entry.setRefusedBy(live.length == 0 ? null : live);
-                }
-            });
+            jobs.run(unmarkResident(consumer, ready, level));
         }
+    }
+
+    /** The marks of an ended consumer have no effect, but would keep it in memory. */
+    private static Job unmarkResident(QueueConsumer consumer, ReadyMessages ready, int level) {
+        long end = ready.nextSequence(level);
+        long[] from = {Long.MIN_VALUE};
+        return () -> {
+            long sequence = ready.residents(level) instanceof ResidentMessageList list ? list.firstFrom(from[0]) : end;
+            if (sequence >= end) {
+                return false;
+            }
+            if (ready.find(level, sequence) instanceof QueueEntry entry && entry.isRefusedBy(consumer)) {
+                QueueConsumer[] live = live(requireNonNull(entry.refusedBy()));
+                entry.setRefusedBy(live.length == 0 ? null : live);
+            }
+            from[0] = sequence + 1;
+            return true;
+        };
     }
 
     /** Estimates the heap that the marks of paged messages use. */

@@ -47,6 +47,11 @@ public interface QueueJournal {
     /** Calls {@code removeOne} until it returns false, over several loop iterations if there are many messages. */
     void discardInSlices(BooleanSupplier removeOne);
 
+    /** Runs a step after the earlier ones, in a job that checkpoints and a stop of the broker wait for. */
+    void deferSettlement(Runnable step);
+
+    boolean hasDeferredSettlements();
+
     /** Schedules a record of the position up to which messages may have been delivered. */
     void recordDelivered();
 

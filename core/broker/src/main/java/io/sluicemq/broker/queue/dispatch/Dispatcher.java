@@ -42,6 +42,7 @@ public final class Dispatcher {
     private boolean dispatching;
     private boolean dispatchAgain;
     private boolean suspended;
+    private int holds;
     /** Null unless the queue has had a dispatch rate. */
     private @Nullable DispatchThrottle throttle;
 
@@ -63,6 +64,17 @@ public final class Dispatcher {
     /** Suspends deliveries while ready messages may be obsolete. Call {@link #onReadCompleted} after resuming. */
     public void suspend(boolean suspend) {
         suspended = suspend;
+    }
+
+    /** Suspends deliveries until the corresponding {@link #release}, while a job changes which message is the first. */
+    public void hold() {
+        holds++;
+    }
+
+    public void release() {
+        if (--holds == 0) {
+            queue.onReadCompleted();
+        }
     }
 
     /** @param messagesPerSecond may be {@link Quota#UNLIMITED} */
@@ -90,11 +102,12 @@ public final class Dispatcher {
 
     /** Returns whether only the dispatch rate may keep a message from the consumer. */
     boolean awaitsRate(QueueConsumer consumer) {
-        return isThrottled(consumer) && consumer.hasDemand() && queue.ready().size() > 0 && !dispatching && !suspended;
+        return isThrottled(consumer) && consumer.hasDemand() && queue.ready().size() > 0 && !dispatching
+                && !isSuspended();
     }
 
     public boolean isSuspended() {
-        return suspended;
+        return suspended || holds > 0;
     }
 
     /** Delivers until there are no ready messages or no consumers with capacity. */
@@ -105,7 +118,7 @@ public final class Dispatcher {
             dispatchAgain = true;
             return;
         }
-        if (suspended || queue.dequeue().isDeadLetterBacklogFull()) {
+        if (isSuspended() || queue.dequeue().isDeadLetterBacklogFull()) {
             drains.check();
             return; // resumed when the dead-letter backlog shrinks
         }
@@ -114,7 +127,7 @@ public final class Dispatcher {
         try {
             do {
                 dispatchAgain = false;
-                while (!suspended && dispatchOne()) {}
+                while (!isSuspended() && dispatchOne()) {}
                 if (gets.isScanning()) {
                     serveGets();
                 }
@@ -174,6 +187,10 @@ public final class Dispatcher {
     public void dispatchReady(QueueConsumer consumer) {
         boolean filters = consumer.filters() || queue.groups().anyReady();
         QueueEntry entry = filters ? nextFor(consumer) : nextUnexpired();
+        if (entry == null && isSuspended()) {
+            queue.consumers().offer(consumer);
+            return;
+        }
         if (entry == null) {
             if (!filters) {
                 // All resident messages had expired; keep the consumer available for the next page-in.
@@ -212,9 +229,19 @@ public final class Dispatcher {
     QueueEntry nextUnexpired() {
         QueueEntry entry = queue.ready().first();
         while (entry != null && removeIfExpired(entry)) {
-            entry = queue.ready().first();
+            entry = continuesInJob() ? null : queue.ready().first();
         }
         return entry;
+    }
+
+    /** Suspends deliveries until the queue's next turn if the loop has no time to skip further expired messages. */
+    private boolean continuesInJob() {
+        if (queue.jobs().hasTimeFor(1)) {
+            return false;
+        }
+        hold();
+        queue.jobs().execute(this::release);
+        return true;
     }
 
     /** Evicts a resident message if it has expired, and returns whether it did. */
@@ -230,7 +257,7 @@ public final class Dispatcher {
     QueueEntry nextFor(QueueConsumer consumer) {
         QueueEntry entry = scanner.next(consumer);
         while (entry != null && removeIfExpired(entry)) {
-            entry = scanner.next(consumer);
+            entry = continuesInJob() ? null : scanner.next(consumer);
         }
         if (entry != null) {
             consumer.cursor().markScanned(queue.ready().level(entry), entry.sequence());
@@ -403,7 +430,7 @@ public final class Dispatcher {
 
     public boolean canTake(QueueConsumer consumer) {
         return (gets.isNext(consumer) || consumer.canTake() && queue.consumers().isEligible(consumer))
-                && !suspended && !isThrottled(consumer)
+                && !isSuspended() && !isThrottled(consumer)
                 && !queue.dequeue().isDeadLetterBacklogFull();
     }
 
@@ -569,7 +596,7 @@ public final class Dispatcher {
         if (queue.isRemoved()) {
             return true;
         }
-        if (dispatching || suspended) {
+        if (dispatching || isSuspended()) {
             return false; // checked again when dispatch ends
         }
         if (queue.ready().size() == 0 || !consumer.hasDemand() || !queue.consumers().isEligible(consumer)

@@ -64,8 +64,8 @@ final class PendingGets {
                 }
                 entry = receiver.scans() ? dispatcher.nextFor(receiver) : dispatcher.nextUnexpired();
             }
-            if (!isNext(receiver)) {
-                continue; // expiry re-entered this method
+            if (!isNext(receiver) || (entry == null && !removed && dispatcher.isSuspended())) {
+                continue; // expiry re-entered this method, or continues in a job
             }
             if (entry != null && !receiver.scans() && !receiver.canReceive(entry)) {
                 receiver.setScans(true);

@@ -6,6 +6,7 @@ import io.sluicemq.api.admin.Counter;
 import io.sluicemq.api.message.RejectionDetails;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
+import io.sluicemq.base.TouchedEntries;
 import io.sluicemq.broker.queue.entry.QueueEntry;
 import io.sluicemq.broker.queue.entry.UnackedAllowance;
 import io.sluicemq.broker.queue.index.UnackedMessages;
@@ -91,6 +92,7 @@ public final class RedeliveryScheduler {
     }
 
     private void insert(QueueEntry entry, long failedAtNanos) {
+        TouchedEntries.add(1);
         long now = queue.loop().nanoTime();
         long delayMillis = entry.rejection().redeliveryDelayMillis();
         if (delayMillis == RejectionDetails.DEFAULT_DELAY) {
@@ -121,6 +123,19 @@ public final class RedeliveryScheduler {
             requeueFirst();
         }
         restartTimer();
+    }
+
+    /** Like {@link #requeueAll}, and then runs {@code done}. */
+    public void requeueAllInJob(Runnable done) {
+        queue.jobs().submit(() -> {
+            if (heap != null) {
+                requeueFirst();
+                return true;
+            }
+            restartTimer();
+            done.run();
+            return false;
+        });
     }
 
     private void restartTimer() {

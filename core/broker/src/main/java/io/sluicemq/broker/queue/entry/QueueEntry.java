@@ -11,6 +11,7 @@ import io.sluicemq.api.message.Message;
 import io.sluicemq.api.message.MessageCapacityCharge;
 import io.sluicemq.api.message.RejectionDetails;
 import io.sluicemq.base.Loop;
+import io.sluicemq.base.TouchedEntries;
 import io.sluicemq.base.loan.Medium;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
@@ -41,6 +42,7 @@ public final class QueueEntry implements Delivery, Runnable {
     private static final byte SETTLING = 3;
     private static final byte REMOVED = 4;
     private static final byte DELAYED = 5;
+    private static final byte SETTLEMENT_DEFERRED = 6;
     /** The {@link #slot} of an unsettled copy. A field of its own would add 8 bytes to the padded entry. */
     private static final long COPY_SLOT = Long.MIN_VALUE;
 
@@ -234,6 +236,7 @@ public final class QueueEntry implements Delivery, Runnable {
     }
 
     public @Nullable QueueEntry next() {
+        TouchedEntries.add(1);
         return next;
     }
 
@@ -355,6 +358,7 @@ public final class QueueEntry implements Delivery, Runnable {
                 assignedConsumer().sink().deliver(this);
             }
             case SETTLING -> queue.onSettled(this, OUTCOMES[outcome], completion, committed);
+            case SETTLEMENT_DEFERRED -> queue.onDeferredSettlement(this, completion);
             default -> throw new IllegalStateException("queue entry sent between loops in invalid state " + state);
         }
     }
@@ -500,6 +504,11 @@ public final class QueueEntry implements Delivery, Runnable {
         this.completion = completion;
         state = SETTLING;
         assignedConsumer().clientLoop().send(queue.loop(), this);
+    }
+
+    /** Makes the next {@link #run} apply the outcome. */
+    public void markSettlementDeferred() {
+        state = SETTLEMENT_DEFERRED;
     }
 
     /** Returns the outcome with which it was last settled. */

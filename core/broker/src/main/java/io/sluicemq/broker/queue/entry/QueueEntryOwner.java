@@ -59,4 +59,7 @@ public interface QueueEntryOwner {
      * @param committed whether a commit record in the journal already covers the settlement
      */
     void onSettled(QueueEntry entry, Delivery.Outcome outcome, @Nullable Completion completion, boolean committed);
+
+    /** Called in a job for a settlement that {@link #onSettled} had no time for. */
+    void onDeferredSettlement(QueueEntry entry, @Nullable Completion completion);
 }

@@ -127,7 +127,7 @@ public final class UnackedMessages {
     }
 
     public void remove(QueueEntry entry) {
-        TouchedEntries.add(1);
+        QueueEntry next = entry.next();
         if (isPageable(entry)) {
             pageableBytes -= entry.queuedMessage().memoryBytes();
             removeDeferred(entry);
@@ -135,20 +135,20 @@ public final class UnackedMessages {
             pagedOutBytes -= entry.queuedMessage().memoryBytes() - Message.OVERHEAD_BYTES;
         }
         if (unexamined == entry) {
-            unexamined = entry.next();
+            unexamined = next;
         }
         size--;
         sizeBytes -= entry.queuedMessage().sizeBytes();
         memoryBytes -= entry.queuedMessage().memoryBytes();
         if (entry.previous() == null) {
-            oldest = entry.next();
+            oldest = next;
         } else {
-            entry.previous().setNext(entry.next());
+            entry.previous().setNext(next);
         }
-        if (entry.next() == null) {
+        if (next == null) {
             latest = entry.previous();
         } else {
-            entry.next().setPrevious(entry.previous());
+            next.setPrevious(entry.previous());
         }
         entry.setPrevious(null);
         entry.setNext(null);
