@@ -13,8 +13,9 @@ import io.sluicemq.security.LookaroundRegex.Repetition;
 import io.sluicemq.security.LookaroundRegex.Sequence;
 import io.sluicemq.security.LookaroundRegex.Symbol;
 import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.List;
-import java.util.function.IntPredicate;
+import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -32,12 +33,15 @@ final class LookaroundParser {
     private static final Pattern GROUP = Pattern.compile("\\?(?:(<?)([=!])|P?<\\w+>|([is]*)(-i)?([:)]))");
     private static final int MAX_COUNT = 1000;
     private static final int ASCII = 128;
+    private static final int CACHED_ANSWERS = 128;
 
     static {
         RegexCaseFolding.repair(Pattern.class);
     }
 
     private final List<Lookaround> lookarounds = new ArrayList<>();
+    /** Equal symbols share their cached answers. */
+    private final Map<String, Node> symbols = new HashMap<>();
     /** The part of the expression that is not parsed yet. */
     private String rest;
     private boolean ignoresCase;
@@ -165,25 +169,25 @@ final class LookaroundParser {
     }
 
     private Node symbol(String regex) {
+        return symbols.computeIfAbsent(ignoresCase ? "(?i)" + regex : regex, _ -> compileSymbol(regex));
+    }
+
+    private Node compileSymbol(String regex) {
         Pattern pattern;
         try {
             pattern = Pattern.compile(regex, ignoresCase ? Pattern.CASE_INSENSITIVE : 0);
         } catch (PatternSyntaxException e) {
             throw new IllegalArgumentException(e.getDescription() + " " + regex, e);
         }
-        IntPredicate matches = each -> pattern.matches(Character.toString(each));
-        // 0 is unknown. Threads may race to fill it, because they all store the same answer.
-        byte[] answers = new byte[ASCII];
+        // A slot holds 0, or twice the successor of a code point plus its answer. Threads may race, because an int is atomic.
+        int[] answers = new int[CACHED_ANSWERS];
         return new Symbol(each -> {
-            if (each >= ASCII) {
-                return matches.test(each);
+            int answer = answers[each % CACHED_ANSWERS];
+            if (answer >> 1 != each + 1) {
+                answer = (each + 1) << 1 | (pattern.matches(Character.toString(each)) ? 1 : 0);
+                answers[each % CACHED_ANSWERS] = answer;
             }
-            byte answer = answers[each];
-            if (answer == 0) {
-                answer = (byte) (matches.test(each) ? 1 : -1);
-                answers[each] = answer;
-            }
-            return answer > 0;
+            return (answer & 1) != 0;
         });
     }
 

@@ -104,6 +104,11 @@ final class LookaroundRegex {
         return states.size() - 1;
     }
 
+    /** Returns the number of states and passes, which bounds the work for each character of a name. */
+    int size() {
+        return states.size() + starts.length;
+    }
+
     /** Returns whether the expression matches a part of the name. */
     boolean isFoundIn(String name) {
         Search search = new Search(name);

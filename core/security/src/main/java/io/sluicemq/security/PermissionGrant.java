@@ -5,6 +5,7 @@ import io.sluicemq.api.auth.Permission;
 import io.sluicemq.api.auth.VirtualHostPermissions;
 import io.sluicemq.api.users.PermissionPatterns;
 import io.sluicemq.base.ImmutableCopy;
+import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -25,6 +26,9 @@ public record PermissionGrant(List<ResourceNamePattern> configure, List<Resource
     /** The key in {@code topics} for all exchanges that have no entry. */
     public static final String ANY_EXCHANGE = "#";
 
+    /** A permission is checked within one step of an event loop, so its regular expressions share a limit. */
+    private static final int MAX_INSTRUCTIONS = 8_000;
+
     public static final PermissionGrant EMPTY = of(List.of(), List.of(), List.of());
 
     public PermissionGrant {
@@ -41,9 +45,25 @@ public record PermissionGrant(List<ResourceNamePattern> configure, List<Resource
 
     /** Compiles the patterns, or throws {@link IllegalArgumentException} describing the invalid one. */
     public static PermissionGrant of(PermissionPatterns patterns) {
-        return new PermissionGrant(map(patterns.configure(), ResourceNamePattern::of),
-                map(patterns.write(), ResourceNamePattern::of), map(patterns.read(), ResourceNamePattern::of),
+        return new PermissionGrant(compile(patterns.configure()),
+                compile(patterns.write()), compile(patterns.read()),
                 mapValues(patterns.topics(), PermissionGrant::of));
+    }
+
+    private static List<ResourceNamePattern> compile(List<String> patterns) {
+        List<ResourceNamePattern> compiled = new ArrayList<>();
+        int instructions = 0;
+        for (String each : patterns) {
+            compiled.add(ResourceNamePattern.of(each));
+            instructions += compiled.getLast().instructions();
+            if (instructions > MAX_INSTRUCTIONS) {
+                throw new IllegalArgumentException(
+                        "'" + each + "' and the regular expressions before it exceed the limit of "
+                                + MAX_INSTRUCTIONS
+                                + " instructions for one permission: use wildcard patterns or fewer expressions");
+            }
+        }
+        return compiled;
     }
 
     public PermissionPatterns patterns() {

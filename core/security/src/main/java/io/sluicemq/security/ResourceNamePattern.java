@@ -52,6 +52,8 @@ public final class ResourceNamePattern {
         RegexCaseFolding.repair(Pattern.class);
     }
 
+    private record Regex(Predicate<String> matcher, int instructions) {}
+
     final boolean coversQueues;
     /** Whether it covers topics and exchanges. */
     final boolean coversTopics;
@@ -65,12 +67,12 @@ public final class ResourceNamePattern {
     /** Unused for a regular expression. */
     private final WildcardPattern wildcards;
     /** Null for a wildcard pattern. */
-    private final @Nullable Predicate<String> regex;
+    private final @Nullable Regex regex;
     private final boolean matchesAll;
 
     private final List<ResourceNamePattern> exceptions;
 
-    private ResourceNamePattern(String prefix, String text, @Nullable Predicate<String> regex,
+    private ResourceNamePattern(String prefix, String text, @Nullable Regex regex,
             List<ResourceNamePattern> exceptions) {
         this.exceptions = exceptions;
         this.coversQueues = !prefix.equals(TOPICS);
@@ -117,19 +119,20 @@ public final class ResourceNamePattern {
         return new ResourceNamePattern(prefix, included, null, exceptions);
     }
 
-    private static Predicate<String> compile(String text, String regex) {
+    private static Regex compile(String text, String regex) {
         if (RegexComplexity.repetitions(regex) * regex.length() <= MAX_EXPANDED_LENGTH) {
             try {
                 Pattern pattern = Pattern.compile(regex, Pattern.DOTALL);
                 if (pattern.programSize() <= MAX_PROGRAM_SIZE) {
-                    return name -> pattern.matcher(name).find();
+                    return new Regex(name -> pattern.matcher(name).find(), pattern.programSize());
                 }
             } catch (PatternSyntaxException e) {
                 if (!LookaroundRegex.mayHaveLookaround(regex)) {
                     throw invalid(text, e.getDescription(), e);
                 }
                 try {
-                    return new LookaroundRegex(regex, MAX_PROGRAM_SIZE)::isFoundIn;
+                    LookaroundRegex compiled = new LookaroundRegex(regex, MAX_PROGRAM_SIZE);
+                    return new Regex(compiled::isFoundIn, compiled.size());
                 } catch (IllegalArgumentException unsupported) {
                     throw invalid(text, unsupported.getMessage(), unsupported);
                 }
@@ -175,6 +178,11 @@ public final class ResourceNamePattern {
         }
     }
 
+    /** Returns the most steps that a regular expression takes for each character of a name, or 0 for a wildcard pattern. */
+    public int instructions() {
+        return regex == null ? 0 : regex.instructions;
+    }
+
     public boolean matches(String name) {
         if (matchesAll || hasVariables) {
             return matchesAll;
@@ -182,7 +190,7 @@ public final class ResourceNamePattern {
         // RabbitMQ's idiom for no access must not match the empty routing key of a topic.
         return regex == null
                 ? wildcards.matches(name) && !isExcepted(name)
-                : !text.equals("^$") && regex.test(name);
+                : !text.equals("^$") && regex.matcher.test(name);
     }
 
     /** A permission for one of the two exchanges would include all topics or all queues. */

@@ -91,4 +91,20 @@ class LookaroundRegexTest {
         assertThat(List.of("a.b-1", "axb-1")).filteredOn(bound::matches).containsExactly("axb-1");
         assertThat(pattern.matches("axb-1")).isFalse();
     }
+
+    @Test
+    void shouldTellApartTheCharactersThatShareACachedAnswer() {
+        ResourceNamePattern pattern = ResourceNamePattern.of("regex:^(?=[i])");
+
+        assertThat(List.of("i", "é", "i")).filteredOn(pattern::matches).containsExactly("i", "i");
+    }
+
+    @Test
+    void shouldRefuseAPermissionWhoseExpressionsAreTooCostlyTogether() {
+        String costly = "regex:(?=.{0,900}a)(?<=.{0,900})";
+
+        assertThat(PermissionGrant.of(List.of(costly, costly), List.of(costly), List.of()).configure()).hasSize(2);
+        assertThatThrownBy(() -> PermissionGrant.of(List.of(costly, costly, costly), List.of(), List.of()))
+                .hasMessageContaining("8000 instructions");
+    }
 }

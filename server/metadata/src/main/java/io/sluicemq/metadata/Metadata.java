@@ -4,6 +4,7 @@ import io.sluicemq.api.admin.PolicyDefinition;
 import io.sluicemq.api.link.LinkConfig;
 import io.sluicemq.base.ImmutableCopy;
 import io.sluicemq.broker.settings.AddressRule;
+import io.sluicemq.broker.settings.AddressSettings;
 import io.sluicemq.metadata.config.ServerConfig;
 import io.sluicemq.metadata.config.declaration.LinkParameterMapper;
 import io.sluicemq.metadata.config.stored.SettingOverrides;
@@ -119,12 +120,16 @@ public final class Metadata {
         return all;
     }
 
-    /** Returns the entries that run the stored shovels and upstreams. */
-    public List<LinkConfig> parameterLinks() {
+    /**
+     * Returns the entries that run the stored shovels and upstreams.
+     *
+     * @param applied the engine's instance of the address settings, whose policies have their results cached
+     */
+    public List<LinkConfig> parameterLinks(AddressSettings applied) {
         return stored().linkParameters().stream()
                 .filter(each -> hasVirtualHost(each.virtualHost()))
                 .flatMap(each -> LinkParameterMapper
-                        .map(each, effective().addressSettings().policiesOf(each.virtualHost())).stream())
+                        .map(each, applied.policiesOf(each.virtualHost())).stream())
                 .filter(link -> hasVirtualHost(link.virtualHost()))
                 .toList();
     }

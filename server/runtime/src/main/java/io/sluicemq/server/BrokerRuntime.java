@@ -165,7 +165,7 @@ final class BrokerRuntime {
      * @param epoch null for a single broker
      */
     void attach(EngineRuntime next, @Nullable Epoch epoch) {
-        next.setParameterLinks(settings().current().parameterLinks());
+        next.setParameterLinks(settings().current());
         serving = next;
         metadata().setEpoch(epoch);
         if (!site.attach(next, epoch)) {

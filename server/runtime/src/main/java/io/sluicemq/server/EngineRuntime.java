@@ -285,7 +285,8 @@ final class EngineRuntime {
     }
 
     /** Sets the shovels and upstreams for the next {@link #refreshLinks}, and returns whether they have changed. */
-    boolean setParameterLinks(List<LinkConfig> configs) {
+    boolean setParameterLinks(Metadata metadata) {
+        List<LinkConfig> configs = metadata.parameterLinks(addressSettings);
         boolean changed = !configs.equals(parameterLinks);
         parameterLinks = configs;
         return changed;
@@ -327,7 +328,7 @@ final class EngineRuntime {
         }
         engine().hostLimits(config.hostLimits());
         List<String> needRestart = engine().virtualHostLimits(config.virtualHostLimits());
-        if (setParameterLinks(metadata.parameterLinks())) {
+        if (setParameterLinks(metadata)) {
             refreshLinks();
         }
         return needRestart;

@@ -599,7 +599,8 @@ public final class BrokerEngine implements LinkBroker {
     private CompletableFuture<Void> applyAddressSettings(VirtualHost host) {
         List<CompletableFuture<Void>> applied =
                 Arrays.stream(contexts).map(_ -> new CompletableFuture<Void>()).toList();
-        host.home().loop().execute(() -> host.addressSettings(settings().addressSettings(), applied));
+        host.home().loop().execute(() -> host.policyMatcher().update(settings().addressSettings(),
+                matched -> host.addressSettings(matched, applied)));
         return LoopQueries.all(applied.stream());
     }
 

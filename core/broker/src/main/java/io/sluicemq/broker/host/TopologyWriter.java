@@ -39,6 +39,7 @@ import io.sluicemq.broker.routing.RouteFilter;
 import io.sluicemq.broker.routing.RoutingArguments;
 import io.sluicemq.broker.routing.RoutingTable;
 import io.sluicemq.broker.routing.RoutingTableUpdateResult;
+import io.sluicemq.broker.settings.PolicySubject;
 import io.sluicemq.broker.settings.QueueSettings;
 import io.sluicemq.broker.settings.options.QueueOptions;
 import java.util.List;
@@ -192,6 +193,11 @@ public final class TopologyWriter {
             outcome = published.get().declareExchange(declared);
         }
         if (outcome instanceof RoutingTableUpdateResult.Applied<QueueProxy> applied) {
+            PolicySubject subject = PolicySubject.ofExchange(spec.name());
+            if (!host.policyMatcher().prepare(session.application(), subject,
+                    () -> declareExchange(session, spec, ownership, response))) {
+                return;
+            }
             if (isJournaled(declared) && !chargeReserve(session,
                     ExchangeDeclared.of(host.name(), spec, session.principal().id())::encode, response)) {
                 return;
@@ -201,6 +207,7 @@ public final class TopologyWriter {
                     spec.name(), response)) {
                 return;
             }
+            host.policyMatcher().add(subject);
             home.counters().increment(Counter.EXCHANGES);
             host.updateExchangeAccount(spec.name());
             host.topologyListeners().forEach(listener -> listener.onExchangeChanged(spec.name(), true));
@@ -408,6 +415,7 @@ public final class TopologyWriter {
         host.onUnbound(applied.removedBindings(), before);
         for (Exchange<QueueProxy> exchange : applied.deletedExchanges()) {
             host.topologyListeners().forEach(listener -> listener.onExchangeChanged(exchange.name(), false));
+            host.policyMatcher().remove(PolicySubject.ofExchange(exchange.name()));
         }
         if (!applied.deletedExchanges().isEmpty()) {
             host.pruneExchangeAccounts(applied.deletedExchanges());
@@ -526,10 +534,13 @@ public final class TopologyWriter {
                 new CrossLoopCallback<>(home.loop(), response), retry);
     }
 
-    /** Adds the queue to the table, fails the response, or runs {@code retry} when the journal has capacity again. */
+    /** Adds the queue to the table, fails the response, or runs {@code retry} after a wait for the journal or the policies. */
     private void create(
             QueueOwner session, QueueSpec spec, Ownership ownership, QueueOptions options,
             @Nullable InitialBinding bound, CrossLoopCallback<QueueStatus> response, Runnable retry) {
+        if (!host.policyMatcher().prepare(session.application(), PolicySubject.of(spec), retry)) {
+            return;
+        }
         boolean owned = options.exclusive() || options.deletedWithConnection();
         boolean durable = options.durable() && !owned;
         if (durable && !chargeReserve(session, () -> TopologyRecord.QueueDeclared
@@ -584,6 +595,7 @@ public final class TopologyWriter {
                 home.storage().journal().append(ttl);
             }
         }
+        host.policyMatcher().add(PolicySubject.of(spec));
         budget.charge(new Named(Kind.QUEUE, spec.name()), holderOf(session), TopologyBudget.bytesOf(spec, options));
         publish(requireApplied(published.get().addQueue(spec.name(), proxy), queue), null);
         home.counters().add(Counter.QUEUES, proxy.isListed() ? 1 : 0);
@@ -671,6 +683,7 @@ public final class TopologyWriter {
         RouteFilter filter = host.extensions().stream().map(extension -> extension.filterOf(each.spec()))
                 .filter(Objects::nonNull).findFirst().orElse(null);
         QueueOptions options = each.optionsWith(host.filters(), filter);
+        host.policyMatcher().add(PolicySubject.of(each.spec()));
         Queue queue = newQueue(context, each.spec(), options, each.id(), each.spec().durable(), null,
                 budget.recoveredHolder(each.declaredBy(), each.application()));
         return new QueueProxy(queue, context, each.declaredBy(), each.ownership());
@@ -685,6 +698,7 @@ public final class TopologyWriter {
             releaseQuotas(listed.spec(), listed.declaredBy());
             publishRemoval(published.get().removeQueue(queue.name()));
             host.topologyListeners().forEach(listener -> listener.onQueueRemoved(listed));
+            host.policyMatcher().remove(PolicySubject.of(listed.spec()));
             if (queue.owner() instanceof QueueOwner owner) {
                 home.loop().send(owner.context().loop(), () -> owner.removeOwnedQueue(listed));
             }

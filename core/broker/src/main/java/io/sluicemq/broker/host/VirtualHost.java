@@ -47,6 +47,7 @@ import io.sluicemq.broker.routing.collection.PersistentMap;
 import io.sluicemq.broker.settings.AddressLimits;
 import io.sluicemq.broker.settings.AddressSettings;
 import io.sluicemq.broker.settings.DeferralQueue;
+import io.sluicemq.broker.settings.PolicySubject;
 import io.sluicemq.broker.settings.VirtualHostPolicies;
 import io.sluicemq.broker.settings.config.BrokerConfig;
 import io.sluicemq.broker.transaction.XaBranchRegistry;
@@ -85,6 +86,7 @@ public final class VirtualHost implements RoutingView {
     private final String nameSuffix;
     private final XaBranchRegistry xa;
     private final SnapshotRef<RoutingTable<QueueProxy>> table = new SnapshotRef<>(RoutingTable.withDefaults());
+    private final PolicyMatcher policyMatcher;
     private final TopologyWriter topology;
     private final ResourceQuotas usage = new ResourceQuotas();
     private final PerNameCounter queuesByUser;
@@ -105,7 +107,7 @@ public final class VirtualHost implements RoutingView {
     private final BrokerConfig config;
     /** Topology changes waiting for journal capacity, in order. */
     private final ArrayDeque<Runnable> postponed = new ArrayDeque<>(0);
-    private boolean journalFull;
+    private boolean changesBlocked;
     /** Completes when every queue has the latest settings. */
     private CompletableFuture<Void> queuesConfigured = CompletableFuture.completedFuture(null);
     private final ConcurrentCounter queueIds;
@@ -167,6 +169,7 @@ public final class VirtualHost implements RoutingView {
                 DeferralQueue.totalLimits(ownLimits == null ? AddressLimits.UNLIMITED : ownLimits));
         this.settings = new SnapshotRef<>(config.addressSettings());
         this.rules = new SnapshotRef<>(config.addressSettings().routing().in(name));
+        this.policyMatcher = new PolicyMatcher(this, policies());
         table.publish(withPolicies(table.get()));
         this.topicAccounts = new TopicAccountRegistry(config.addressSettings(),
                 (topic, limits) -> newAccount(CapacityAccount.Kind.TOPIC, null, topic, null, home.loop(), limits));
@@ -669,6 +672,10 @@ public final class VirtualHost implements RoutingView {
         return settings.get();
     }
 
+    public PolicyMatcher policyMatcher() {
+        return policyMatcher;
+    }
+
     public VirtualHostPolicies policies() {
         return settings.get().policiesOf(name);
     }
@@ -677,6 +684,7 @@ public final class VirtualHost implements RoutingView {
     RoutingTable<QueueProxy> withPolicies(RoutingTable<QueueProxy> routes) {
         RoutingTable<QueueProxy> next = routes;
         for (Exchange<QueueProxy> exchange : routes.exchanges()) {
+            policyMatcher.add(PolicySubject.ofExchange(exchange.name()));
             next = next.withDefaultAlternate(exchange.name(), policies().alternateOf(exchange.name()));
         }
         return next;
@@ -839,10 +847,10 @@ public final class VirtualHost implements RoutingView {
         });
     }
 
-    /** Postpones this and all later changes until the journal has capacity. Call on the topology's loop. */
+    /** Postpones this and all later changes until {@link #resumeChanges}. Call on the topology's loop. */
     void postpone(Runnable task) {
         postponed.addFirst(task);
-        journalFull = true;
+        changesBlocked = true;
     }
 
     boolean hasPostponedChanges() {
@@ -851,8 +859,8 @@ public final class VirtualHost implements RoutingView {
 
     /** Retries the postponed changes. Call on the topology's loop. */
     void resumeChanges() {
-        journalFull = false;
-        while (!postponed.isEmpty() && !journalFull) {
+        changesBlocked = policyMatcher.isSearching();
+        while (!postponed.isEmpty() && !changesBlocked) {
             if (!home.loop().jobs(holder).hasTimeFor(TouchedEntries.PER_OBJECT)) {
                 home.loop().jobs(holder).execute(this::resumeChanges);
                 return;

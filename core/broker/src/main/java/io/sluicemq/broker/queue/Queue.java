@@ -177,8 +177,8 @@ public final class Queue implements MessageContainer {
         parts.loop().assertCurrent();
         long expiresMillis = options().expiresMillis();
         long autoDeleteMillis = parts.expiryTimer().autoDeleteMillis();
-        configure(settings);
         if (!parts.isRemoved()) {
+            configure(settings);
             persistence.recordTtlChange();
             if (options().expiresMillis() != expiresMillis
                     || parts.expiryTimer().autoDeleteMillis() != autoDeleteMillis) {

@@ -1,47 +1,58 @@
 package io.sluicemq.broker.settings;
 
 import io.sluicemq.api.admin.VirtualHostMetadata;
-import io.sluicemq.api.topology.QueueKind;
 import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
-import io.sluicemq.broker.settings.compatibility.CompatibilityEntry.Target;
+import io.sluicemq.base.SnapshotRef;
 import java.util.Comparator;
 import java.util.List;
-import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
  * The address settings that one virtual host has in RabbitMQ's form. They act as arguments of the matching queues and
- * exchanges. Immutable.
+ * exchanges. Thread-safe, and immutable apart from a cache of its results.
  */
-public record VirtualHostPolicies(List<AddressPolicy> policies, String defaultQueueType) {
+public final class VirtualHostPolicies {
 
     public static final VirtualHostPolicies NONE = new VirtualHostPolicies(List.of(), VirtualHostMetadata.CLASSIC);
 
-    public VirtualHostPolicies {
-        policies = policies.stream()
+    private final List<AddressPolicy> policies;
+    private final String defaultQueueType;
+    private final SnapshotRef<@Nullable PolicyMatches> cache = new SnapshotRef<>(null);
+
+    public VirtualHostPolicies(List<AddressPolicy> policies, String defaultQueueType) {
+        this.defaultQueueType = defaultQueueType;
+        this.policies = policies.stream()
                 .sorted(Comparator.comparing((AddressPolicy each) -> each.source().priority()).reversed()
                         .thenComparing(each -> each.source().name()))
                 .toList();
     }
 
+    /** Returns the policies in their order of precedence. */
+    public List<AddressPolicy> policies() {
+        return policies;
+    }
+
+    public String defaultQueueType() {
+        return defaultQueueType;
+    }
+
+    /** Makes later lookups use these results, which must belong to equal policies. */
+    public void useMatches(PolicyMatches matches) {
+        cache.publish(matches);
+    }
+
     /** Returns a queue's policy and operator policy, in that order. */
     public List<AddressPolicy> of(QueueSpec queue) {
-        return policies.isEmpty() || queue.kind().policies() == QueueKind.Policies.NONE
-                ? List.of()
-                : matching(Target.ofQueueType(queue.type()), queue.name());
+        return policies.isEmpty() ? List.of() : matching(PolicySubject.of(queue));
     }
 
     /** Returns an exchange's policy, if it has one. */
     public List<AddressPolicy> ofExchange(String name) {
-        return policies.isEmpty() || name.isEmpty() ? List.of() : matching(Target.EXCHANGE, name);
+        return policies.isEmpty() ? List.of() : matching(PolicySubject.ofExchange(name));
     }
 
-    private List<AddressPolicy> matching(Target target, String name) {
-        return Stream.of(false, true)
-                .flatMap(operator -> policies.stream()
-                        .filter(each -> each.source().operator() == operator && each.matches(target, name))
-                        .limit(1))
-                .toList();
+    private List<AddressPolicy> matching(PolicySubject subject) {
+        return (cache.get() instanceof PolicyMatches matches ? matches : new PolicyMatches(policies)).of(subject);
     }
 
     /** Returns the alternate exchange that a policy gives an exchange, or null. */
@@ -67,5 +78,21 @@ public record VirtualHostPolicies(List<AddressPolicy> policies, String defaultQu
                 && queue.durable() && !queue.exclusive() && !queue.autoDelete()
                 && (existing == null || existing.type().equals(defaultQueueType));
         return applies ? queue.with(QueueSpec.TYPE, defaultQueueType) : queue;
+    }
+
+    @Override
+    public boolean equals(@Nullable Object other) {
+        return other instanceof VirtualHostPolicies that && policies.equals(that.policies)
+                && defaultQueueType.equals(that.defaultQueueType);
+    }
+
+    @Override
+    public int hashCode() {
+        return policies.hashCode();
+    }
+
+    @Override
+    public String toString() {
+        return policies.stream().map(AddressPolicy::source).toList() + ", default queue type " + defaultQueueType;
     }
 }

@@ -29,7 +29,8 @@ final class PolicyWorkload extends FeatureWorkload {
         AddressPolicy toAddressPolicy() {
             PolicyDefinition definition = new PolicyDefinition("/", "p" + priority, operator, "^" + prefix, "queues",
                     priority, Map.of("max-length", limit, "overflow", REJECT));
-            return new AddressPolicy(definition, name -> name.startsWith(prefix),
+            // An operator policy counts as costly, so that declarations also wait for their matching.
+            return new AddressPolicy(definition, name -> name.startsWith(prefix), operator ? 4000 : 1,
                     Map.of(MAX_LENGTH, limit, OVERFLOW, REJECT));
         }
     }

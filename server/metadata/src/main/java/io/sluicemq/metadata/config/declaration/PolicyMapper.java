@@ -31,7 +31,7 @@ public final class PolicyMapper {
                 throw new IllegalArgumentException("the definition is empty");
             }
             ResourceNamePattern pattern = ResourceNamePattern.of(PermissionPatterns.REGEX + policy.pattern());
-            return new AddressPolicy(policy, pattern::matches, arguments(policy));
+            return new AddressPolicy(policy, pattern::matches, pattern.instructions(), arguments(policy));
         } catch (IllegalArgumentException e) {
             throw new IllegalArgumentException(policy + ": " + e.getMessage(), e);
         }

@@ -186,13 +186,13 @@ public final class YamlConfigReader {
             } else if (node instanceof SequenceNode sequence && option.type().element() != null) {
                 List<Object> elements = readElements(sequence, path, option);
                 if (elements.size() == sequence.getValue().size()) {
-                    settings.set(option, option.type().ofElements(elements), location(node));
+                    settings.set(option, option.type().check(option.type().ofElements(elements)), location(node));
                 }
             } else {
                 reportShape(node, path, option.expected());
             }
         } catch (InvalidOptionValueException e) {
-            String value = ((ScalarNode) node).getValue();
+            String value = node instanceof ScalarNode scalar ? scalar.getValue() : "[...]";
             problems.add(ConfigProblem.invalidValue(location(node), path, option, value, e.expected()));
         }
     }

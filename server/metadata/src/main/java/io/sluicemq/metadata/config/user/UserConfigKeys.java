@@ -9,6 +9,7 @@ import io.sluicemq.base.option.ConfigSectionList;
 import io.sluicemq.base.option.NameOptionType;
 import io.sluicemq.base.option.Option;
 import io.sluicemq.base.option.OptionType;
+import io.sluicemq.security.PermissionGrant;
 import io.sluicemq.security.ResourceNamePattern;
 import java.nio.file.Path;
 import java.util.Collections;
@@ -80,12 +81,16 @@ public final class UserConfigKeys {
             "a pattern such as \"orders.#\", or " + PermissionPatterns.REGEX + " and a regular expression (RE2)",
             UserConfigKeys::isNamePattern);
 
+    private static final OptionType<List<String>> NAME_PATTERNS = OptionType.listOf(NAME_PATTERN).where(
+            "a list, each " + NAME_PATTERN.description() + ", with at most 8,000 instructions in total",
+            UserConfigKeys::isPermission);
+
     public static final Option<String> PERMISSION_HOST = Option.of(
             "virtual-host", NameOptionType.NAME, "Virtual host that the permissions apply to.").required().example("/");
 
     public static final Option<List<String>> CONFIGURE = Option.of(
             "configure",
-            OptionType.listOf(NAME_PATTERN),
+            NAME_PATTERNS,
             "Queues and exchanges the user may create and delete. Patterns are dot-separated words (`*` matches one,"
                     + " `#` zero or more) or `regex:` and a regular expression, and may contain `{user}` and"
                     + " `{client-id}`. An empty list allows nothing.")
@@ -93,14 +98,14 @@ public final class UserConfigKeys {
 
     public static final Option<List<String>> WRITE = Option.of(
             "write",
-            OptionType.listOf(NAME_PATTERN),
+            NAME_PATTERNS,
             "Addresses and exchanges the user may publish to, and queues and exchanges the user may bind. Patterns as"
                     + " in `configure`.")
             .defaultsTo(List.of());
 
     public static final Option<List<String>> READ = Option.of(
             "read",
-            OptionType.listOf(NAME_PATTERN),
+            NAME_PATTERNS,
             "Queues the user may consume from, and exchanges and topics the user may bind from or subscribe to."
                     + " Patterns as in `configure`.")
             .defaultsTo(List.of());
@@ -110,11 +115,11 @@ public final class UserConfigKeys {
             .required().example("amq.topic");
 
     public static final Option<List<String>> TOPIC_WRITE = Option.of(
-            "write", OptionType.listOf(NAME_PATTERN), "Routing keys to publish with. Patterns as in `configure`.")
+            "write", NAME_PATTERNS, "Routing keys to publish with. Patterns as in `configure`.")
             .defaultsTo(List.of());
 
     public static final Option<List<String>> TOPIC_READ = Option.of(
-            "read", OptionType.listOf(NAME_PATTERN), "Binding keys to subscribe with. Patterns as in `configure`.")
+            "read", NAME_PATTERNS, "Binding keys to subscribe with. Patterns as in `configure`.")
             .defaultsTo(List.of());
 
     public static final ConfigSectionList TOPICS = new ConfigSectionList(
@@ -244,6 +249,15 @@ public final class UserConfigKeys {
     private static boolean isNamePattern(String text) {
         try {
             ResourceNamePattern.of(text);
+            return true;
+        } catch (IllegalArgumentException e) {
+            return false;
+        }
+    }
+
+    private static boolean isPermission(List<String> patterns) {
+        try {
+            PermissionGrant.of(patterns, List.of(), List.of());
             return true;
         } catch (IllegalArgumentException e) {
             return false;
