@@ -220,7 +220,9 @@ public final class LoopTimeScheduler {
     /** Adds the time of a job to the usage of its user, or else of its virtual host. */
     private void report(Holder holder, long nanos) {
         Holder user = holder.enclosing(Holder.Kind.USER);
-        Holder reported = user.kind() == Holder.Kind.USER ? user : holder.enclosing(Holder.Kind.VIRTUAL_HOST);
+        Holder reported = user.kind() == Holder.Kind.USER
+                ? user
+                : holder.enclosing(Holder.Kind.VIRTUAL_HOST).enclosing(Holder.Kind.SOURCE_ADDRESS);
         if (!reported.equals(Holder.BROKER)
                 && (accounts.size() - openAccounts < MAX_CLOSED_ACCOUNTS || accounts.containsKey(reported))) {
             accounts.computeIfAbsent(reported, Account::new).periodNanos += nanos;

@@ -45,6 +45,7 @@ public final class ClientRelay implements Protocol {
     private final AtomicBoolean accepted = new AtomicBoolean();
     private volatile @Nullable Leader leader;
     private volatile long contactNanos = System.nanoTime();
+    private volatile long responsiveUntilNanos = System.nanoTime();
 
     /**
      * @param node the name of this node
@@ -54,7 +55,8 @@ public final class ClientRelay implements Protocol {
         this.refusal = refusal;
         this.node = node;
         this.loops = loops;
-        this.connectors = loops.stream().<OutboundConnector>map(_ -> new RelayConnector(node, connector)).toList();
+        this.connectors = loops.stream()
+                .<OutboundConnector>map(_ -> new RelayConnector(node, connector, this::onResponse)).toList();
         loops.forEach(loop -> connections.add(new HashSet<>()));
     }
 
@@ -71,7 +73,7 @@ public final class ClientRelay implements Protocol {
     }
 
     /**
-     * Returns whether the leader has accepted a connection since the previous call. Opens one for that purpose after a
+     * Returns whether the leader has accepted or queued a connection since the previous call. Opens one for that purpose after a
      * second without any. Call periodically, from one thread at a time.
      */
     public boolean pollLeader() {
@@ -84,13 +86,18 @@ public final class ClientRelay implements Protocol {
             contactNanos = now;
             Loop loop = loops.getFirst();
             loop.execute(() -> connectors.getFirst().connect(
-                    target.url(), target.tls(), loop, new ForwardPortProbe(node, this::onAccepted)));
+                    target.url(), target.tls(), loop, new ForwardPortProbe(node, this::onResponse)));
         }
         return responded;
     }
 
-    private void onAccepted() {
+    private void onResponse() {
+        responsiveUntilNanos = System.nanoTime() + TcpListener.MAX_WAIT.toNanos() - PROBE_INTERVAL_NANOS;
         accepted.set(true);
+    }
+
+    private boolean isLeaderResponsive() {
+        return leader != null && responsiveUntilNanos - System.nanoTime() > 0;
     }
 
     @Override
@@ -108,7 +115,8 @@ public final class ClientRelay implements Protocol {
         Set<RelayedConnection> ofLoop = connections.get(client.loop().index());
         OutboundConnector connector = connectors.get(client.loop().index());
         RelayedConnection connection =
-                new RelayedConnection(node, client, connector, refusal, this::onAccepted, ofLoop::remove,
+                new RelayedConnection(node, client, connector, refusal, this::onResponse, this::isLeaderResponsive,
+                        ofLoop::remove,
                         this::logTimeout);
         ofLoop.add(connection);
         connection.follow(leader);

@@ -5,12 +5,11 @@ import io.netty.channel.ChannelHandlerContext;
 import io.netty.channel.ChannelInboundHandlerAdapter;
 import io.netty.util.ReferenceCountUtil;
 import io.sluicemq.base.LoopOwned;
-import io.sluicemq.base.resource.Holder;
 import java.util.ArrayDeque;
 import java.util.Queue;
 
 /**
- * Passes a socket's input to TLS and the protocol when the {@link SocketWorkScheduler} allows it. It
+ * Passes a socket's input to TLS and the protocol in a job of its source address, or of the cluster. It
  * leaves the pipeline after the login.
  */
 @LoopOwned
@@ -51,11 +50,14 @@ final class HandshakeInputHandler extends ChannelInboundHandlerAdapter {
             context.fireChannelRead(bytes);
         } else {
             hold(bytes);
-            if (!loop.handshakes().submit(Holder.source(connection.origin().host()),
-                    () -> loop.failures().runGuarded(() -> onTurn(context)))) {
+            // The handshakes of an address share their turns, so that they cannot crowd out its relayed clients.
+            if (!loop.jobs(connection.handshakeHolder().connection("handshakes")).run(() -> {
+                loop.failures().runGuarded(() -> onTurn(context));
+                return false;
+            })) {
                 waiting = true;
                 connection.turns().countYield();
-                connection.input().setAwaitsTurn(true);
+                connection.setAwaitsHandshakeTurn(true);
             }
         }
     }
@@ -69,7 +71,7 @@ final class HandshakeInputHandler extends ChannelInboundHandlerAdapter {
         passHeld(context);
         if (waiting) {
             waiting = false;
-            connection.input().setAwaitsTurn(false);
+            connection.setAwaitsHandshakeTurn(false);
             context.fireChannelReadComplete();
         }
     }

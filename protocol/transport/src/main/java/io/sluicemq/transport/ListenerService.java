@@ -95,6 +95,7 @@ public final class ListenerService {
                 loop, loop.coalescer(), loop.unflushed(), account, accepted, handler, protocols, options, connections,
                 loop.failures());
         if (relayed) {
+            account.assignToCluster();
             connection.expectRelayHeader(() -> newTrunk(connection, loop));
         }
         if (options.clients().isProxy(accepted.remoteAddress())) {
@@ -115,7 +116,7 @@ public final class ListenerService {
     private RelayTrunk newTrunk(NettyConnection socket, NettyLoop loop) {
         return new RelayTrunk(socket, loop, loops.budget(), new RelayStreamAcceptor(loop, loops.budget(),
                 socket.origin().host(), options.backlog(), saturatedTrunks,
-                (stream, account) -> accept(stream, account, null, loop)));
+                (stream, account) -> accept(stream, account, null, loop)), () -> {});
     }
 
     private static final class MeteredProxyDecoder extends HAProxyMessageDecoder {

@@ -53,6 +53,7 @@ final class NettyConnection extends ChannelInboundHandlerAdapter implements Tran
     private final Loop loop;
     private final SocketAccount account;
     private final SocketTurns turns;
+    private final HandshakeClock handshakeClock;
     private final SocketReadCoalescer coalescer;
     private final DuplexChannel channel;
     /** Null for plain TCP. */
@@ -110,6 +111,7 @@ final class NettyConnection extends ChannelInboundHandlerAdapter implements Tran
         this.connections = connections;
         this.failures = failures;
         this.turns = new SocketTurns(loop, account, this::onTurnWaitChanged);
+        this.handshakeClock = new HandshakeClock(loop);
         this.input = new SocketInput(this, account);
         this.output = new SocketOutput(this, account, unflushed, options, connections, tls != null);
         this.detector = new ProtocolDetector(this, protocols, connections);
@@ -128,7 +130,7 @@ final class NettyConnection extends ChannelInboundHandlerAdapter implements Tran
     @Override
     public void channelActive(ChannelHandlerContext active) {
         origin = ConnectionOrigin.accepted(channel, options.clients());
-        timeout = loop.scheduleTimeout(options.detectionTimeout().toNanos(), this::onDetectionTimeout);
+        timeout = scheduleHandshakeTimeout(options.detectionTimeout().toNanos(), this::onDetectionTimeout);
         account.attach(this);
         if (!connections.register(this)) {
             abort();
@@ -430,6 +432,28 @@ final class NettyConnection extends ChannelInboundHandlerAdapter implements Tran
     /** The limits on memory apply to the streams of a trunk, or one client could stop all the others. */
     void becomeTrunk() {
         account.exemptFromSharing();
+        account.assignToCluster();
+    }
+
+    /** A stream belongs to the cluster until its header has named the client. */
+    Holder handshakeHolder() {
+        return account.servesCluster() ? Holder.CLUSTER : Holder.source(origin().host());
+    }
+
+    @Override
+    public Loop.Timer scheduleHandshakeTimeout(long delayNanos, Runnable task) {
+        return handshakeClock.schedule(delayNanos, task);
+    }
+
+    @Override
+    public long handshakeNanoTime() {
+        return handshakeClock.nanoTime();
+    }
+
+    /** Call when the {@link HandshakeInputHandler} starts or stops to hold input. */
+    void setAwaitsHandshakeTurn(boolean waiting) {
+        handshakeClock.setPaused(waiting);
+        input.setAwaitsTurn(waiting);
     }
 
     DuplexChannel channel() {

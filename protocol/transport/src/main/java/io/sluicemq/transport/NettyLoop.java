@@ -7,8 +7,6 @@ import io.sluicemq.base.DeferredLoopWork;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopTimeScheduler;
 import io.sluicemq.base.TaskFailureHandler;
-import io.sluicemq.base.resource.Holder;
-import java.time.Duration;
 import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.StreamSupport;
@@ -34,7 +32,6 @@ final class NettyLoop implements Loop {
     private final DeferredLoopWork iteration;
     private final UnflushedOutput unflushed;
     private final LoopTimeScheduler time = new LoopTimeScheduler(this);
-    private final SocketWorkScheduler<Holder> handshakes = new SocketWorkScheduler<>(this, Duration.ofMillis(50));
     private boolean ending;
     private long executed;
 
@@ -147,10 +144,6 @@ final class NettyLoop implements Loop {
     @Override
     public LoopTimeScheduler timeScheduler() {
         return time;
-    }
-
-    SocketWorkScheduler<Holder> handshakes() {
-        return handshakes;
     }
 
     EventLoop eventLoop() {

@@ -10,7 +10,7 @@ import org.jspecify.annotations.Nullable;
 final class OutputBuffer {
 
     /** Output is passed to the channel in chunks of about this size, which bounds buffer growth. */
-    private static final int CHUNK_BYTES = 64 * 1024;
+    static final int CHUNK_BYTES = 64 * 1024;
 
     /** Approximate output limit per iteration, so that a fast reader cannot starve other connections. */
     static final int MAX_ITERATION_BYTES = 512 * 1024;

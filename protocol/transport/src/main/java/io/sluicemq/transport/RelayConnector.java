@@ -11,6 +11,7 @@ import io.sluicemq.api.transport.TransportConnection;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.base.NodeProtocolVersions;
+import io.sluicemq.base.resource.Holder;
 import java.io.IOException;
 import java.util.ArrayDeque;
 import java.util.Objects;
@@ -28,11 +29,13 @@ final class RelayConnector implements OutboundConnector {
 
     private final String node;
     private final TcpConnector connector;
+    private final Runnable onQueued;
     private final @Nullable Route[] routes = new Route[TRUNKS_PER_LOOP];
     private int next;
 
     /** @param node the name of this node */
-    RelayConnector(String node, TcpConnector connector) {
+    RelayConnector(String node, TcpConnector connector, Runnable onQueued) {
+        this.onQueued = onQueued;
         this.node = node;
         this.connector = connector;
     }
@@ -89,9 +92,13 @@ final class RelayConnector implements OutboundConnector {
         }
 
         private void serveWaiting() {
-            while ((failure != null || trunk != null) && waiting.poll() instanceof ConnectHandler handler) {
-                loop.failures().runGuarded(() -> serve(handler));
-            }
+            loop.jobs(Holder.CLUSTER).run(() -> {
+                if ((failure != null || trunk != null) && waiting.poll() instanceof ConnectHandler handler) {
+                    loop.failures().runGuarded(() -> serve(handler));
+                    return !waiting.isEmpty();
+                }
+                return false;
+            });
         }
 
         private void serve(ConnectHandler handler) {
@@ -118,6 +125,7 @@ final class RelayConnector implements OutboundConnector {
         @Override
         public ProtocolEngine onConnected(TransportConnection connected) {
             socket = (NettyConnection) connected;
+            socket.becomeTrunk();
             if (failure == null) {
                 new TrunkGreeting(NodeProtocolVersions.CURRENT, node).write(connected.out());
             } else {
@@ -137,7 +145,7 @@ final class RelayConnector implements OutboundConnector {
                 if (TrunkGreeting.read(in) instanceof TrunkGreeting greeting) {
                     NodeProtocolVersions.CURRENT.negotiate("the leader", greeting.versions());
                     timer.cancel();
-                    trunk = new RelayTrunk(requireNonNull(socket), loop, connector.budget(), null);
+                    trunk = new RelayTrunk(requireNonNull(socket), loop, connector.budget(), null, onQueued);
                     forwardTo(trunk);
                 }
             } catch (IOException e) {

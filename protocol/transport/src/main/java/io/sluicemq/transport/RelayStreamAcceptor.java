@@ -3,6 +3,7 @@ package io.sluicemq.transport;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.base.OneShotTimer;
 import io.sluicemq.base.resource.ConnectionTable;
+import io.sluicemq.base.resource.Holder;
 import java.util.LinkedHashSet;
 import java.util.SequencedSet;
 import java.util.concurrent.RejectedExecutionException;
@@ -24,6 +25,7 @@ final class RelayStreamAcceptor implements Consumer<RelayStream> {
     private final OneShotTimer retry;
     private final AtomicInteger saturatedTrunks;
     private boolean saturated;
+    private boolean admitting;
 
     /**
      * @param source the address of the follower
@@ -52,20 +54,30 @@ final class RelayStreamAcceptor implements Consumer<RelayStream> {
     }
 
     private void admitWaiting() {
-        while (!waiting.isEmpty()) {
+        if (!admitting) {
+            admitting = true;
+            loop.jobs(Holder.CLUSTER).run(this::admitNext);
+        }
+    }
+
+    private boolean admitNext() {
+        boolean full = false;
+        if (!waiting.isEmpty()) {
             if (!waiting.getFirst().isOpen()) {
                 waiting.removeFirst();
             } else if (budget.admitOrWait(source, false, true, onAvailable) instanceof SocketAccount account) {
-                service.accept(waiting.removeFirst(), account);
+                loop.failures().runGuarded(() -> service.accept(waiting.removeFirst(), account));
             } else {
                 retry.start(ConnectionTable.RETRY_NANOS, this::admitWaiting);
-                break;
+                full = true;
             }
         }
-        if (saturated == waiting.isEmpty()) {
-            saturated = !saturated;
+        admitting = !full && !waiting.isEmpty();
+        if (!admitting && saturated != full) {
+            saturated = full;
             saturatedTrunks.addAndGet(saturated ? 1 : -1);
         }
+        return admitting;
     }
 
     /** May be called on any thread. */

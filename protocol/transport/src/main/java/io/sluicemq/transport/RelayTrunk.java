@@ -3,8 +3,10 @@ package io.sluicemq.transport;
 import io.netty.buffer.ByteBuf;
 import io.netty.channel.Channel;
 import io.sluicemq.api.transport.ProtocolEngine;
+import io.sluicemq.base.Job;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
+import io.sluicemq.base.resource.Holder;
 import java.util.HashMap;
 import java.util.LinkedHashSet;
 import java.util.List;
@@ -24,6 +26,7 @@ import org.slf4j.LoggerFactory;
  *  frame = type (u8) stream (i32) value (i32) [data]
  *  type  = 1 open, by the follower | 2 data, of value bytes | 3 credit, for value bytes | 4 end of the data | 5 close
  *          | 6 interrupt, by the follower: it is about to close the stream although the client has not left
+ *          | 7 queued, by the leader: the stream waits for its admission
  * </pre>
  *
  * Frames for an unknown stream are ignored, because they may have crossed its close.
@@ -39,6 +42,7 @@ final class RelayTrunk implements ProtocolEngine {
     static final int END = 4;
     static final int CLOSE = 5;
     static final int INTERRUPT = 6;
+    static final int QUEUED = 7;
 
     private static final int HEADER_BYTES = 1 + 2 * Integer.BYTES;
 
@@ -53,6 +57,7 @@ final class RelayTrunk implements ProtocolEngine {
     private final SocketBudget budget;
     /** Receives the streams that the peer opens; null on the follower. */
     private final @Nullable Consumer<RelayStream> acceptor;
+    private final Runnable onQueued;
     private final Map<Integer, RelayStream> streams = new HashMap<>();
     /** The streams that have data and credit, in the order of their turns. */
     private final SequencedSet<RelayStream> writers = new LinkedHashSet<>();
@@ -67,7 +72,10 @@ final class RelayTrunk implements ProtocolEngine {
     private Loop.@Nullable Timer responseTimer;
     private boolean retired;
 
-    RelayTrunk(NettyConnection socket, NettyLoop loop, SocketBudget budget, @Nullable Consumer<RelayStream> acceptor) {
+    /** @param onQueued runs on the follower when the leader reports that a stream waits */
+    RelayTrunk(NettyConnection socket, NettyLoop loop, SocketBudget budget, @Nullable Consumer<RelayStream> acceptor,
+            Runnable onQueued) {
+        this.onQueued = onQueued;
         this.socket = socket;
         this.loop = loop;
         this.budget = budget;
@@ -162,7 +170,11 @@ final class RelayTrunk implements ProtocolEngine {
                 RelayStream opened = new RelayStream(this, streamId, budget);
                 streams.put(streamId, opened);
                 acceptor.accept(opened);
+                if (opened.isOpen() && !opened.isRegistered()) {
+                    send(QUEUED, opened, 0);
+                }
             }
+            case QUEUED -> onQueued.run();
             case DATA -> {
                 dataStreamId = streamId;
                 dataBytes = value;
@@ -281,6 +293,6 @@ final class RelayTrunk implements ProtocolEngine {
     public void closed() {
         cancelResponseTimer();
         streams.values().forEach(RelayStream::onInterrupted);
-        List.copyOf(streams.values()).forEach(this::onPeerClosed);
+        loop.jobs(Holder.CLUSTER).run(Job.forEach(List.copyOf(streams.values()), this::onPeerClosed, () -> {}));
     }
 }

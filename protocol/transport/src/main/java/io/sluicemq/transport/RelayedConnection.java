@@ -12,6 +12,7 @@ import io.sluicemq.base.LoopOwned;
 import io.sluicemq.base.option.HostPort;
 import java.util.Objects;
 import java.util.concurrent.TimeUnit;
+import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
@@ -25,11 +26,15 @@ final class RelayedConnection extends ForwardingEngine {
 
     private static final long RETRY_NANOS = TimeUnit.MILLISECONDS.toNanos(250);
 
+    /** A client waits for up to a minute in total while the leader is busy with the logins before it. */
+    private static final int MAX_EXTENSIONS = 11;
+
     private final RelayHeader header;
     private final TransportConnection client;
     private final OutboundConnector connector;
     private final Protocol refusal;
     private final Runnable onAccepted;
+    private final BooleanSupplier leaderResponds;
     private final Consumer<RelayedConnection> onClosed;
     private final Consumer<String> onTimeout;
 
@@ -42,6 +47,7 @@ final class RelayedConnection extends ForwardingEngine {
     private Loop.@Nullable Timer timeout;
 
     private String waitReason = "";
+    private int extensions;
 
     RelayedConnection(
             String node,
@@ -49,6 +55,7 @@ final class RelayedConnection extends ForwardingEngine {
             OutboundConnector connector,
             Protocol refusal,
             Runnable onAccepted,
+            BooleanSupplier leaderResponds,
             Consumer<RelayedConnection> onClosed,
             Consumer<String> onTimeout) {
         this.header = RelayHeader.of(client, node);
@@ -56,6 +63,7 @@ final class RelayedConnection extends ForwardingEngine {
         this.connector = connector;
         this.refusal = refusal;
         this.onAccepted = onAccepted;
+        this.leaderResponds = leaderResponds;
         this.onClosed = onClosed;
         this.onTimeout = onTimeout;
     }
@@ -87,6 +95,11 @@ final class RelayedConnection extends ForwardingEngine {
             // An established client reconnects at once. It must find the port closed, or it would wait here again.
             long margin = relay != null ? RETRY_NANOS : 0;
             timeout = client.loop().schedule(TcpListener.MAX_WAIT.toNanos() + margin, () -> {
+                if (relay == null && leaderResponds.getAsBoolean() && extensions++ < MAX_EXTENSIONS) {
+                    timeout = null;
+                    startWaiting(waitReason);
+                    return;
+                }
                 onTimeout.accept(waitReason);
                 if (relay != null) {
                     relay.interrupt();

@@ -28,7 +28,7 @@ final class SocketAccount {
     private static final int MAX_HANDSHAKE_BYTES = 128 << 10;
 
     /** More than a login over TLS and WebSocket needs. A client cannot avoid eviction by sending pings or wrong passwords. */
-    private static final int MAX_HANDSHAKE_STEPS = 12;
+    static final int MAX_HANDSHAKE_STEPS = 12;
 
     /** Input is charged in whole blocks, so that the partial frame after an ordinary read takes no lock. */
     private static final int INPUT_BLOCK_BYTES = 4 << 10;
@@ -50,6 +50,7 @@ final class SocketAccount {
     private final Runnable onMemoryAvailable = () -> post(() -> connection().output().scheduleFlush());
     private @Nullable NettyConnection connection;
     private boolean exempt;
+    private boolean servesCluster;
     private boolean closed;
 
     /** Null after the login, and for an outbound connection. */
@@ -190,6 +191,19 @@ final class SocketAccount {
         return memory.holder();
     }
 
+    /** Charges the socket's event-loop time to the cluster, until it is known to carry a client. */
+    void assignToCluster() {
+        servesCluster = true;
+    }
+
+    boolean servesCluster() {
+        return servesCluster;
+    }
+
+    Holder timeHolder() {
+        return servesCluster ? Holder.CLUSTER : holder();
+    }
+
     void shareHolderOf(SocketAccount other) {
         moveMemory(other.memory.holder());
     }
@@ -197,6 +211,7 @@ final class SocketAccount {
     // ---- direct memory
 
     private void moveMemory(Holder holder) {
+        servesCluster = false;
         memory.release(outputBytes + inputBytes);
         memory = budget.buffers.share(holder);
         memory.acquire(outputBytes + inputBytes);

@@ -33,8 +33,12 @@ public final class SocketBudget {
 
     private static final Duration HANDSHAKE_GRACE = Duration.ofSeconds(2);
 
-    /** Clients cannot use these descriptors, so that links and shards can reconnect. */
+    /** Clients cannot use these descriptors, so that links and shards can reconnect. Followers may use half of them. */
     private static final int OUTBOUND_RESERVE = 16;
+
+    /** The handshakes on the forward port have a table of their own, which no client's login can fill. */
+    private static final int NODE_HANDSHAKES = 64;
+    private static final int NODE_HANDSHAKE_BYTES = 2 << 20;
 
     private static final int MIN_WINDOW_BYTES = 4 << 10;
 
@@ -62,6 +66,8 @@ public final class SocketBudget {
 
     private final Limits limits;
     private final ConnectionTable handshakes;
+    private final ConnectionTable nodeHandshakes = new ConnectionTable(Resource.UNAUTHENTICATED_CONNECTIONS,
+            NODE_HANDSHAKE_BYTES, NODE_HANDSHAKES, HANDSHAKE_GRACE, System::nanoTime);
     private final Map<LogEvent, LogRateLimiter> logLimits = new ConcurrentHashMap<>();
     /** When each holder last found its share of direct memory exhausted. */
     private final Map<Holder, Long> exhaustedAtNanos = new ConcurrentHashMap<>();
@@ -106,13 +112,22 @@ public final class SocketBudget {
     SocketAccount admitOrWait(String address, boolean tls, boolean relayed, Runnable onAvailable) {
         int maxClients = limits.clientSockets() - (relayed ? limits.clientSockets() / 16 : 0);
         ConnectionTable.Entry entry = handshakes.admitOrWait(
-                address, HANDSHAKE_BYTES + (tls ? TLS_HANDSHAKE_BYTES : 0), () -> tryAddClient(maxClients),
+                address, HANDSHAKE_BYTES + (tls ? TLS_HANDSHAKE_BYTES : 0),
+                () -> tryAccept(maxClients, OUTBOUND_RESERVE),
                 onAvailable);
         return entry == null ? null : new SocketAccount(this, Holder.source(address), entry);
     }
 
-    private synchronized boolean tryAddClient(int maxClients) {
-        if (clients >= maxClients || sockets.get() >= limits.descriptors() - OUTBOUND_RESERVE) {
+    /** Like {@link #admitOrWait}, for a socket on the forward port. */
+    @Nullable
+    SocketAccount admitNodeOrWait(String address, Runnable onAvailable) {
+        ConnectionTable.Entry entry = nodeHandshakes.admitOrWait(address, HANDSHAKE_BYTES + TLS_HANDSHAKE_BYTES,
+                () -> tryAccept(Integer.MAX_VALUE, OUTBOUND_RESERVE / 2), onAvailable);
+        return entry == null ? null : new SocketAccount(this, Holder.source(address), entry);
+    }
+
+    private synchronized boolean tryAccept(int maxClients, int reserve) {
+        if (clients >= maxClients || sockets.get() >= limits.descriptors() - reserve) {
             return false;
         }
         clients++;

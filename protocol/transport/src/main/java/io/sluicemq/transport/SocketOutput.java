@@ -42,11 +42,17 @@ final class SocketOutput {
     private boolean throttled;
     private boolean flushScheduled;
     private boolean awaitsFlushTurn;
+    /** Whether the limits of an iteration have refused output since the last turn. */
+    private boolean deferred;
+    private boolean hasFlushTurn;
+    private long turnStartBytes;
     private boolean transferring;
     private boolean lastWritable = true;
     private boolean blocked;
     private boolean ended;
     private long sentBytes;
+    /** The total output that {@link #unflushed} has been charged for. */
+    private long chargedBytes;
 
     SocketOutput(NettyConnection connection, SocketAccount account, UnflushedOutput unflushed, ListenerOptions options,
             ListenerConnectionRegistry connections, boolean encrypts) {
@@ -102,13 +108,28 @@ final class SocketOutput {
     boolean isWritable() {
         loop.assertCurrent();
         if (awaitsFlushTurn || !output.isWithinIterationLimit()
-                || (encrypts && output.isFull() && unflushed.limitsEncryption())
                 || channel.bytesBeforeUnwritable() <= output.bufferedBytes()) {
+            return false;
+        }
+        if (unflushed.limitsOutput(encrypts) && !mayFillChunk()) {
+            deferred = true;
+            scheduleFlush(); // its turn resumes the engine
             return false;
         }
         boolean allowed = account.allowsOutput(output.bufferedBytes() + stagedBytes().readableBytes());
         throttled |= !allowed;
         return allowed;
+    }
+
+    /** Beyond the limits of the iteration, a connection writes one chunk in each of its turns. */
+    private boolean mayFillChunk() {
+        return account.servesCluster()
+                ? !(encrypts && output.isFull() && unflushed.limitsEncryption())
+                : hasFlushTurn && totalBytes() - turnStartBytes < OutputBuffer.CHUNK_BYTES;
+    }
+
+    private long totalBytes() {
+        return sentBytes + output.bufferedBytes() + stagedBytes().readableBytes();
     }
 
     void beforeStaging(StagedOutput layer) {
@@ -123,6 +144,8 @@ final class SocketOutput {
 
     /** Returns by how many bytes the buffers of unflushed output have grown since the last call. */
     int recountUnflushed() {
+        unflushed.chargeOutput(Math.max(0, totalBytes() - chargedBytes));
+        chargedBytes = totalBytes();
         int before = countedBytes;
         countedBytes = output.capacity() + stagedBytes().capacity();
         return countedBytes - before;
@@ -212,7 +235,12 @@ final class SocketOutput {
         }
     }
 
+    /** The cluster's output never waits for that of clients, and a response before the login has had its turn as input. */
     private void requestFlushTurn() {
+        if (account.servesCluster() || !connection.isLoggedIn()) {
+            onFlushTurn();
+            return;
+        }
         awaitsFlushTurn = true;
         unflushed.flushInTurn(account.holder().enclosing(Holder.Kind.USER),
                 output.iterationBytes() + stagedBytes().readableBytes(), encrypts, flushTurn);
@@ -220,11 +248,16 @@ final class SocketOutput {
 
     private void onFlushTurn() {
         awaitsFlushTurn = false;
+        boolean owed = deferred;
+        deferred = false;
+        hasFlushTurn = true;
+        turnStartBytes = totalBytes();
         try {
             flush();
         } catch (RuntimeException | Error e) {
             connection.fail(e);
         }
+        hasFlushTurn = owed; // an engine that resumes its input writes in a later task, and must not be refused again
     }
 
     private void flush() {

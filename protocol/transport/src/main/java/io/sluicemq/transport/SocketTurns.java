@@ -30,9 +30,9 @@ final class SocketTurns {
 
     /** The header of a proxy or follower, and the login, change the holder. */
     private Meter meter() {
-        if (meter == null || (!closed && !account.holder().equals(holder))) {
+        if (meter == null || (!closed && !account.timeHolder().equals(holder))) {
             releaseHolder();
-            holder = account.holder();
+            holder = account.timeHolder();
             // As in the session, time belongs to the user, because a client can invent applications.
             meter = loop.timeScheduler().open(
                     holder.kind() == Holder.Kind.APPLICATION && holder.parent() instanceof Holder user ? user : holder);
@@ -75,7 +75,7 @@ final class SocketTurns {
         return waiting;
     }
 
-    /** Records a wait for the {@link SocketWorkScheduler}. */
+    /** Records a wait for a job. */
     void countYield() {
         meter().countYield();
     }

@@ -85,6 +85,7 @@ public final class TcpConnector implements OutboundConnector {
             account.close();
             handler.onConnectFailed("the broker is stopping");
         } else {
+            account.assignToCluster();
             NettyLoop loop = trunk.loop();
             RelayStream stream = trunk.open();
             loops.configure(stream, OPTIONS);

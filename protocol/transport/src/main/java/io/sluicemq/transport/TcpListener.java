@@ -303,8 +303,10 @@ public final class TcpListener {
         }
 
         private @Nullable SocketAccount admit(DuplexChannel accepted) {
-            return budget.admitOrWait(ConnectionOrigin.accepted(accepted, options.clients()).host(), tls.get() != null,
-                    target != null && target.isRelayed(), onAvailable);
+            String source = ConnectionOrigin.accepted(accepted, options.clients()).host();
+            return target != null && target.isRelayed()
+                    ? budget.admitNodeOrWait(source, onAvailable)
+                    : budget.admitOrWait(source, tls.get() != null, false, onAvailable);
         }
 
         private void dispatch(AdmittedSocket accepted) {

@@ -3,7 +3,6 @@ package io.sluicemq.transport;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.base.resource.Holder;
-import java.time.Duration;
 import java.util.ArrayDeque;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
@@ -28,12 +27,17 @@ final class UnflushedOutput {
 
     private static final int MAX_SMALL_FLUSH_BYTES = 4096;
 
-    /** A user's small flushes take their own turns, so that a response does not wait for hundreds of busy subscribers. */
-    private record Lane(Holder user, boolean small) {}
+    /** The output that all connections together may write in an iteration, outside their turns. */
+    static final int MAX_ITERATION_BYTES = 2 << 20;
+
+    /** Less output may remain from earlier iterations, which saves them a hook. */
+    private static final int MIN_RESET_BYTES = MAX_ITERATION_BYTES / 8;
+
+    /** How far below its limit the collected output is reduced, so that not every write repeats that. */
+    private static final int RELIEF_BYTES = 256 << 10;
 
     private final Loop loop;
     private final long maxBytes;
-    private final SocketWorkScheduler<Lane> turns;
     /** The connections whose flush is scheduled, oldest first. */
     private final ArrayDeque<SocketOutput> pending = new ArrayDeque<>();
 
@@ -42,10 +46,10 @@ final class UnflushedOutput {
     private long bytes;
     private boolean sending;
     private long encryptionNanos;
+    private long writtenBytes;
 
     UnflushedOutput(Loop loop, long maxBytes) {
         this.loop = loop;
-        this.turns = new SocketWorkScheduler<>(loop, Duration.ofMillis(8));
         this.maxBytes = maxBytes;
     }
 
@@ -65,16 +69,32 @@ final class UnflushedOutput {
         return encryptionNanos > MAX_ENCRYPTION_NANOS;
     }
 
+    void chargeOutput(long outputBytes) {
+        if (writtenBytes < MIN_RESET_BYTES && writtenBytes + outputBytes >= MIN_RESET_BYTES) {
+            loop.atIterationEnd(() -> writtenBytes = 0);
+        }
+        writtenBytes += outputBytes;
+    }
+
+    /** Returns whether the rest of this iteration may write deliveries only in {@linkplain #flushInTurn turns}. */
+    boolean limitsOutput(boolean encrypts) {
+        return writtenBytes > MAX_ITERATION_BYTES || (encrypts && limitsEncryption());
+    }
+
     /**
      * Runs a scheduled flush now, or in a later iteration.
      *
      * @param outputBytes the connection's output since the start of its previous flush
      */
     void flushInTurn(Holder user, long outputBytes, boolean encrypts, Runnable flush) {
-        if (pending.size() <= MAX_UNMETERED_FLUSHES && !(encrypts && limitsEncryption())) {
+        if (pending.size() <= MAX_UNMETERED_FLUSHES && !limitsOutput(encrypts)) {
             flush.run();
         } else {
-            turns.submit(new Lane(user, outputBytes <= MAX_SMALL_FLUSH_BYTES), flush);
+            // Small flushes take their own turns, so that a response does not wait for hundreds of its user's subscribers.
+            loop.jobs(user.connection(outputBytes <= MAX_SMALL_FLUSH_BYTES ? "small flushes" : "flushes")).run(() -> {
+                flush.run();
+                return false;
+            });
         }
     }
 
@@ -87,17 +107,19 @@ final class UnflushedOutput {
         if (previous != null) {
             bytes += previous.recountUnflushed();
             if (bytes > maxBytes) {
-                sendAllExcept(previous, connection);
+                sendOldestExcept(previous, connection);
             }
         }
     }
 
     /** The two latest writers may be on the call stack, and still use their buffers. */
-    private void sendAllExcept(SocketOutput previous, SocketOutput next) {
+    private void sendOldestExcept(SocketOutput previous, SocketOutput next) {
         sending = true;
         try {
             for (SocketOutput each : List.copyOf(pending)) {
-                if (each != previous && each != next) {
+                if (bytes <= maxBytes - RELIEF_BYTES) {
+                    break;
+                } else if (each != previous && each != next) {
                     each.sendUnflushed();
                     bytes += each.recountUnflushed();
                 }

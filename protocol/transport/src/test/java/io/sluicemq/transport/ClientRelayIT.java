@@ -304,6 +304,33 @@ class ClientRelayIT {
         }
     }
 
+    @Test
+    void shouldOpenTrunksAnswerProbesAndKeepClientsWhileLoginsFillTheLeader() throws Exception {
+        var budget =
+                new SocketBudget(new SocketBudget.Limits(1000, false, 1, 1L << 30, 1L << 30), new ResourceRegistry());
+        SocketAccount login = budget.admitOrWait(HOST, false, false, () -> {});
+        try (var busy = new NettyLoopGroup(1, SocketIoBackend.preferred(), failures, Duration.ZERO, budget)) {
+            CompletableFuture<Void> served = new CompletableFuture<>();
+            TcpListener leader = TcpListener.bind(busy, ListenerOptions.of(HOST, 0));
+            leader.route(leader.newService(busy, List.of(new StubProtocol("ECHO", wire -> {
+                served.complete(null);
+                return StubProtocol.echo().open(wire);
+            })), true));
+            announce("a", leader.address().getPort());
+            await().until(relay::pollLeader);
+            try (Socket client = connect(follower)) {
+                // Probes are a second apart.
+                for (int i = 0; i < TcpListener.MAX_WAIT.toSeconds() + 2; i++) {
+                    await().until(relay::pollLeader);
+                }
+                login.close();
+
+                assertThat(client.getInputStream().readNBytes(FRAME.length)).isEqualTo(FRAME);
+                assertThat(served).as("served by the leader, not refused").isDone();
+            }
+        }
+    }
+
     private static byte[] frame(int type, int stream, int value) {
         return ByteBuffer.allocate(9).put((byte) type).putInt(stream).putInt(value).array();
     }

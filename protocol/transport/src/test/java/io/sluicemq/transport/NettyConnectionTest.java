@@ -37,6 +37,7 @@ class NettyConnectionTest {
 
     private final UnpooledByteBufAllocator allocator = new UnpooledByteBufAllocator(true);
     private final ManualLoop loop = ManualLoop.single();
+    private final UnflushedOutput unflushed = new UnflushedOutput(loop, Long.MAX_VALUE);
     private final FakeSocketChannel channel = new FakeSocketChannel();
     private final ListenerConnectionRegistry connections = new ListenerConnectionRegistry(List.of(loop), OPTIONS);
     private final List<String> log = new ArrayList<>();
@@ -558,6 +559,41 @@ class NettyConnectionTest {
         assertThat(gone).isDone();
     }
 
+    // ---- beside other connections
+
+    @Test
+    void shouldWriteInItsTurnOnceOthersHaveUsedTheOutputOfTheIteration() {
+        connect();
+        receive("ECHO");
+        List<Boolean> writable = new ArrayList<>();
+        Runnable ask = () -> {
+            unflushed.chargeOutput(UnflushedOutput.MAX_ITERATION_BYTES + 1);
+            writable.add(wire.isWritable());
+        };
+        onFlushed = ask;
+
+        loop.run(ask);
+        drive();
+        loop.run(ask);
+
+        assertThat(writable).as("before, in and after the turn").containsExactly(false, true, true);
+    }
+
+    @Test
+    void shouldNotCountTheWaitsOfOneLoginAgainstItsTimeout() {
+        connect();
+        NettyConnection connection = channel.pipeline().get(NettyConnection.class);
+        for (int step = 0; step <= SocketAccount.MAX_HANDSHAKE_STEPS; step++) {
+            assertThat(channel.isOpen()).isTrue();
+            loop.run(() -> connection.setAwaitsHandshakeTurn(true));
+            loop.advance(OPTIONS.detectionTimeout().multipliedBy(2).toNanos());
+            loop.run(() -> connection.setAwaitsHandshakeTurn(false));
+            drive();
+        }
+
+        assertThat(channel.isOpen()).isFalse();
+    }
+
     // ---- support
 
     private Consumer<String> onFrame = text -> {};
@@ -577,7 +613,7 @@ class NettyConnectionTest {
                     .addLast(new NettyConnection(
                             loop,
                             new SocketReadCoalescer(0, () -> true, 0),
-                            new UnflushedOutput(loop, Long.MAX_VALUE),
+                            unflushed,
                             SocketBudget.unlimited().admitOrWait("client", false, false, () -> {}),
                             channel,
                             null,

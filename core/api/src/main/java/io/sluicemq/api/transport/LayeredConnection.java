@@ -85,4 +85,14 @@ public interface LayeredConnection extends TransportConnection {
     default boolean isInterrupted() {
         return socket().isInterrupted();
     }
+
+    @Override
+    default long handshakeNanoTime() {
+        return socket().handshakeNanoTime();
+    }
+
+    @Override
+    default Loop.Timer scheduleHandshakeTimeout(long delayNanos, Runnable task) {
+        return socket().scheduleHandshakeTimeout(delayNanos, task);
+    }
 }

@@ -145,4 +145,14 @@ public interface TransportConnection {
      * @param tls whether the client uses TLS
      */
     record EntryPoint(String node, boolean tls) {}
+
+    /** Reads a monotonic clock, in nanoseconds, that stops while the input of a login waits for the event loop. */
+    default long handshakeNanoTime() {
+        return loop().nanoTime();
+    }
+
+    /** Starts a timeout that follows {@link #handshakeNanoTime}. Cancel the previous one first. */
+    default Loop.Timer scheduleHandshakeTimeout(long delayNanos, Runnable task) {
+        return loop().scheduleTimeout(delayNanos, task);
+    }
 }

@@ -62,7 +62,7 @@ final class WebSocketEngine implements ProtocolEngine {
         this.options = options;
         this.socket = socket;
         this.connection = new WebSocketConnection(socket, this::deliver);
-        this.timeout = socket.loop().scheduleTimeout(options.detectionTimeout().toNanos(), socket::abort);
+        this.timeout = socket.scheduleHandshakeTimeout(options.detectionTimeout().toNanos(), socket::abort);
     }
 
     @Override

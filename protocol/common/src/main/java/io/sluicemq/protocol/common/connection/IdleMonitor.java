@@ -89,7 +89,7 @@ public final class IdleMonitor {
 
     private void checkOutput() {
         writeTimer = loop.schedule(intervalNanos, this::checkOutput);
-        if (!wrote && transport.isWritable()) {
+        if (!wrote && (transport.isWritable() || !transport.hasUnsentOutput())) { // a wait for a turn is no backlog
             sendHeartbeat.run();
         }
         wrote = false;

@@ -112,8 +112,9 @@ public abstract class ProtocolConnection implements ProtocolEngine, SessionListe
         this.turns = new ConnectionTurns(this);
         this.framed = new FramedOutput(this);
         this.lateSettlements = new DeferredSettlementQueue(loop, this::closeSessionIfReleased);
-        this.handshakeDeadline = loop.nanoTime() + limits.handshakeTimeout().toNanos();
-        this.timeout = loop.scheduleTimeout(limits.handshakeTimeout().toNanos(), this::onHandshakeTimeout);
+        this.handshakeDeadline = transport.handshakeNanoTime() + limits.handshakeTimeout().toNanos();
+        this.timeout =
+                transport.scheduleHandshakeTimeout(limits.handshakeTimeout().toNanos(), this::onHandshakeTimeout);
     }
 
     // ---- implemented by the protocol
@@ -189,11 +190,11 @@ public abstract class ProtocolConnection implements ProtocolEngine, SessionListe
             return () -> {};
         }
         timeout.cancel();
-        long remaining = Math.max(0, handshakeDeadline - loop.nanoTime());
+        long remaining = Math.max(0, handshakeDeadline - transport.handshakeNanoTime());
         return () -> {
             if (phase == Phase.HANDSHAKE) {
-                handshakeDeadline = loop.nanoTime() + remaining;
-                timeout = loop.scheduleTimeout(remaining, this::onHandshakeTimeout);
+                handshakeDeadline = transport.handshakeNanoTime() + remaining;
+                timeout = transport.scheduleHandshakeTimeout(remaining, this::onHandshakeTimeout);
             }
         };
     }
