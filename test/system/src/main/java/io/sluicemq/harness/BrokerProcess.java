@@ -9,8 +9,8 @@ import io.sluicemq.testkit.TestDeadline;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.UncheckedIOException;
+import java.net.HttpURLConnection;
 import java.net.URI;
-import java.net.URLConnection;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -174,13 +174,27 @@ public final class BrokerProcess implements BrokerUnderTest {
 
     /** Returns the body of the response to a GET request by the user {@code guest}. */
     public String httpGet(String path) throws IOException {
-        URLConnection request = httpUri().resolve(path).toURL().openConnection();
+        try (InputStream body = httpRequest(path).getInputStream()) {
+            return new String(body.readAllBytes(), UTF_8);
+        }
+    }
+
+    /** Sends a request with a JSON body as the user {@code guest}, and throws unless it succeeds. */
+    public void httpSend(String method, String path, String json) throws IOException {
+        HttpURLConnection request = httpRequest(path);
+        request.setRequestMethod(method);
+        request.setRequestProperty("Content-Type", "application/json");
+        request.setDoOutput(true);
+        request.getOutputStream().write(json.getBytes(UTF_8));
+        request.getInputStream().close();
+    }
+
+    private HttpURLConnection httpRequest(String path) throws IOException {
+        HttpURLConnection request = (HttpURLConnection) httpUri().resolve(path).toURL().openConnection();
         request.setReadTimeout(TestDeadline.MILLIS);
         request.setRequestProperty("Authorization",
                 "Basic " + Base64.getEncoder().encodeToString("guest:guest".getBytes(UTF_8)));
-        try (InputStream body = request.getInputStream()) {
-            return new String(body.readAllBytes(), UTF_8);
-        }
+        return request;
     }
 
     /** Returns the time from JVM start to readiness. */

@@ -3,6 +3,7 @@ package io.sluicemq.campaign.noisy;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import io.sluicemq.harness.RawMqttClient;
+import io.sluicemq.testkit.TestDeadline;
 import java.io.BufferedInputStream;
 import java.io.DataInputStream;
 import java.io.IOException;
@@ -45,10 +46,15 @@ final class DeviceConnection implements AutoCloseable {
     private int deliveries;
 
     DeviceConnection(BrokerEndpoints broker, Protocol protocol, Transport transport) throws IOException {
+        this(broker, protocol, transport, RECEIVE_BUFFER_BYTES);
+    }
+
+    DeviceConnection(BrokerEndpoints broker, Protocol protocol, Transport transport, int receiveBufferBytes)
+            throws IOException {
         mqtt = protocol == Protocol.MQTT;
         int port = transport.isEncrypted() ? broker.tlsPort() : broker.port();
         try {
-            socket.setReceiveBufferSize(RECEIVE_BUFFER_BYTES);
+            socket.setReceiveBufferSize(receiveBufferBytes);
             socket.setTcpNoDelay(true);
             socket.setSoLinger(true, 0); // ports in TIME_WAIT would run out
             socket.connect(new InetSocketAddress(InetAddress.getLoopbackAddress(), port));
@@ -119,6 +125,15 @@ final class DeviceConnection implements AutoCloseable {
             deliveries--;
         } else {
             await(RawMqttClient.PUBLISH, "MESSAGE");
+        }
+    }
+
+    /** Discards input without parsing it. Only {@link #close} may follow. */
+    void discard(long bytes) throws IOException {
+        socket.setSoTimeout(TestDeadline.MILLIS);
+        byte[] buffer = new byte[RECEIVE_BUFFER_BYTES * 4];
+        for (long left = bytes; left > 0; left -= buffer.length) {
+            in.readFully(buffer, 0, (int) Math.min(left, buffer.length));
         }
     }
 

@@ -29,6 +29,9 @@ public final class NoisyNeighbourCampaign implements Callable<Integer> {
 
     static final int HEAP_MEBIBYTES = 128;
 
+    /** The limit for a round trip while the JIT has yet to compile the code that a workload uses. */
+    private static final long COLD_MILLIS = 1000;
+
     private static final long MAX_DISK_BYTES = 4L << 30;
 
     /** Allows for the bystanders' messages in flight. */
@@ -58,9 +61,13 @@ public final class NoisyNeighbourCampaign implements Callable<Integer> {
             description = "Protocols of the scenarios: ${COMPLETION-CANDIDATES} (default: all).")
     private List<ClientProtocol> protocols;
 
-    @Option(names = "--max-millis", defaultValue = "1000",
-            description = "Limit for a bystander's round trip (default: ${DEFAULT-VALUE}).")
+    @Option(names = "--max-millis", defaultValue = "250",
+            description = "Limit for a bystander's round trip on a warm broker (default: ${DEFAULT-VALUE}).")
     private long maxMillis;
+
+    @Option(names = "--warm-up", defaultValue = "11", paramLabel = "N",
+            description = "A broker is warm after this many workloads. Until then, the limit is at least a second (default: ${DEFAULT-VALUE}).")
+    private int warmUpWorkloads;
 
     @Option(names = "--standstill-seconds", defaultValue = "30",
             description = "Limit for the time without progress (default: ${DEFAULT-VALUE}).")
@@ -89,7 +96,7 @@ public final class NoisyNeighbourCampaign implements Callable<Integer> {
     public Integer call() throws Exception {
         if (scenarios != null) {
             for (NoisyScenario scenario : scenarios.isEmpty() ? List.of(NoisyScenario.values()) : scenarios) {
-                runScenario(runner(null), scenario);
+                runScenario(runner(null, false), scenario);
             }
         } else if (protocols == null) {
             if (!memory
@@ -109,20 +116,21 @@ public final class NoisyNeighbourCampaign implements Callable<Integer> {
         return failed == 0 ? 0 : 1;
     }
 
-    private WorkloadRunner runner(BrokerEndpoints endpoints) {
-        return new WorkloadRunner(Duration.ofMillis(maxMillis), Duration.ofSeconds(standstillSeconds),
+    private WorkloadRunner runner(BrokerEndpoints endpoints, boolean warm) {
+        return new WorkloadRunner(Duration.ofMillis(warm ? maxMillis : Math.max(maxMillis, COLD_MILLIS)),
+                Duration.ofSeconds(standstillSeconds),
                 List.of(ClientProtocol.values()), memory && scenarios == null, endpoints);
     }
 
     private void runOnNewBroker() throws Exception {
         if (memory) {
             try (BrokerProcess broker = WorkloadRunner.broker(HEAP_MEBIBYTES, CrowdWorkload.CONFIG).start()) {
-                runSeedsUntilFailure(runner(null), broker, Integer.toString(broker.port()));
+                runSeedsUntilFailure(null, broker, Integer.toString(broker.port()));
             }
         } else {
             try (DefaultSettingsBroker broker = new DefaultSettingsBroker(disk)) {
                 String[] endpoints = broker.endpointArguments();
-                runSeedsUntilFailure(runner(BrokerEndpoints.parse(endpoints)), broker.process(), endpoints);
+                runSeedsUntilFailure(BrokerEndpoints.parse(endpoints), broker.process(), endpoints);
             }
         }
     }
@@ -145,16 +153,23 @@ public final class NoisyNeighbourCampaign implements Callable<Integer> {
     }
 
     /** The workloads share one broker, so that leaks accumulate. */
-    private void runSeedsUntilFailure(WorkloadRunner runner, BrokerProcess broker, String... endpoints)
+    private void runSeedsUntilFailure(BrokerEndpoints bystanderEndpoints, BrokerProcess broker, String... endpoints)
             throws Exception {
         try (WorkloadProcess noise = new WorkloadProcess(endpoints)) {
             List<String> history = new ArrayList<>();
             while (passed + failed < workloads) {
                 int listed = Math.min(passed + failed, firstSeeds.size() - 1);
                 long seed = firstSeeds.get(listed) + passed + failed - listed;
+                boolean warm = history.size() >= warmUpWorkloads;
+                WorkloadRunner runner = runner(bystanderEndpoints, warm);
                 history.add(Long.toString(seed));
-                String name = (memory ? WorkloadProcess.plan(seed) : ExhaustionPlan.of(seed)).toString();
-                String replayOptions = (memory ? "--memory " : "") + "--seed " + seed + " --workloads 1";
+                String name = (memory ? WorkloadProcess.plan(seed) : ExhaustionPlan.of(seed)) + (warm ? "" : " (cold)");
+                String replayOptions = (memory ? "--memory " : "") + (warm
+                        ? "--seed "
+                                + String.join(",",
+                                        history.subList(history.size() - 1 - warmUpWorkloads, history.size()))
+                                + " --workloads " + (warmUpWorkloads + 1) + " --warm-up " + warmUpWorkloads
+                        : "--seed " + seed + " --workloads 1");
                 if (!report(name, replayOptions, () -> runner.run(broker, clients -> {
                     noise.run(seed, clients::recordProgress);
                     awaitMemoryRelease(broker, clients, runner.standstillTimeout().dividedBy(2));

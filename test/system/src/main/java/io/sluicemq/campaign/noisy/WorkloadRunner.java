@@ -28,7 +28,7 @@ record WorkloadRunner(
     private static final int CHECK_MILLIS = ShortWait.millis(100);
 
     static final String DEFAULT_HOST = "/";
-    private static final String OTHER_HOST = "other";
+    static final String OTHER_HOST = "other";
 
     /** A system property with further JVM options for the broker, separated by spaces. */
     private static final String OPTIONS_PROPERTY = "noisy.broker.options";
