@@ -123,7 +123,8 @@ class TcpListenerIT {
 
     @Test
     void shouldCarryFramesOfAllSizesBothWays() throws Exception {
-        listen(OPTIONS, StubProtocol.echo());
+        // The virtual threads of the first clients can delay the handshake of the last.
+        listen(OPTIONS.withTimeouts(TestDeadline.DURATION, OPTIONS.closeTimeout()), StubProtocol.echo());
         var random = new Random(42);
         List<CompletableFuture<Void>> clients = new ArrayList<>();
         for (int i = 0; i < 4; i++) {
