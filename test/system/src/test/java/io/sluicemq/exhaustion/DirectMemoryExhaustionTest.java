@@ -10,8 +10,10 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import io.sluicemq.base.resource.Resource;
 import io.sluicemq.harness.BrokerProcess;
 import io.sluicemq.harness.RawMqttClient;
+import io.sluicemq.testkit.ShortWait;
 import io.sluicemq.testkit.TestDeadline;
 import java.io.IOException;
+import java.time.Duration;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
@@ -71,6 +73,31 @@ class DirectMemoryExhaustionTest {
                 assertThat(broker.process().log()).noneMatch(line -> line.contains("SMQ2005"));
             }
             broker.assertRecovered(Resource.DIRECT_MEMORY);
+        }
+    }
+
+    @Test
+    @Tag("extended")
+    void shouldKeepSlowReadersAlthoughOneMessageForEachDoesNotFit() throws Exception {
+        try (ExhaustedBroker broker = start(32); StalledSockets slow = new StalledSockets();
+                RawMqttClient publisher = new RawMqttClient(broker.port(), 4, TestDeadline.DURATION)) {
+            subscribe(broker.port(), slow, 300);
+            publisher.connect("publisher", true, "", null, "guest", "guest");
+            for (int i = 0; i < 8; i++) {
+                publisher.publish("news", 0, 0, "", new byte[120_000]);
+            }
+
+            // The observation outlasts the timeout for a client that has stopped reading.
+            ExhaustedBroker.eventually().pollInterval(Duration.ofMillis(500))
+                    .during(ShortWait.of(Duration.ofSeconds(40)))
+                    .untilAsserted(() -> {
+                        slow.readAvailable();
+                        assertThat(broker.process().log()).noneMatch(line -> line.matches(".*SMQ(2005|2008|4005).*"));
+                    });
+
+            assertThat(broker.usage(Resource.DIRECT_MEMORY).holders())
+                    .anyMatch(each -> each.used() >= 0.9 * each.limit());
+            broker.assertServed(ExhaustedBroker.BYSTANDER, "/");
         }
     }
 

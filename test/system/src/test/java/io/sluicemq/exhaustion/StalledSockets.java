@@ -60,6 +60,13 @@ final class StalledSockets implements AutoCloseable {
         }
     }
 
+    /** Reads what has arrived on each socket, which is at most its small receive buffer. */
+    void readAvailable() throws IOException {
+        for (Socket socket : sockets) {
+            socket.getInputStream().skipNBytes(socket.getInputStream().available());
+        }
+    }
+
     @Override
     public void close() throws IOException {
         for (Socket socket : sockets) {
