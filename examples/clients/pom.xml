@@ -69,5 +69,20 @@
         </dependency>
       </dependencies>
     </profile>
+    <profile>
+      <id>rabbitmq</id>
+      <dependencies>
+        <dependency>
+          <groupId>com.rabbitmq</groupId>
+          <artifactId>amqp-client</artifactId>
+          <version>5.38.0</version>
+        </dependency>
+        <dependency>
+          <groupId>org.slf4j</groupId>
+          <artifactId>slf4j-api</artifactId>
+          <version>2.0.20</version>
+        </dependency>
+      </dependencies>
+    </profile>
   </profiles>
 </project>

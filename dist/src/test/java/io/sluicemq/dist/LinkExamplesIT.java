@@ -51,9 +51,10 @@ class LinkExamplesIT {
 
     @ParameterizedTest
     @ValueSource(strings = {
-        "producer-credits", "network-bridge", "slow-consumer", "asynchronous-completion", "two-way-federation"})
+        "producer-credits", "network-bridge", "slow-consumer", "asynchronous-completion", "two-way-federation",
+        "full-disk"})
     @Tag("extended")
-    void shouldRunTheExampleOfAnotherBroker(String example) throws Exception {
+    void shouldRunAnExampleWithTheClientOfAnotherBroker(String example) throws Exception {
         assumeTrue(ScriptRunner.succeeds("sh", "-c", "command -v mvn"),
                 "Missing prerequisite: Maven (Debian package maven)");
         assertThat(run(example)).endsWith("All checks passed.");

@@ -20,7 +20,7 @@ import org.junit.jupiter.api.Test;
 class TestRulesTest {
 
     private static final List<String> GOALS =
-            List.of("goal-isolation", "goal-bounded-memory", "goal-durability", "goal-diagnosis");
+            List.of("goal-isolation", "goal-bounded-memory", "goal-durability", "goal-diagnosis", "goal-liveness");
 
     /** A row of the README's table of scenarios. */
     private static final Pattern EXAMPLE = Pattern.compile("(?m)^\\| .* \\| `examples/([\\w-]+)/run` \\|$");

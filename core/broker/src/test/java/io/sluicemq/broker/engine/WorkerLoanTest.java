@@ -31,7 +31,6 @@ import org.junit.jupiter.params.provider.EnumSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** Workers that send drain a full disk, and no client grows by consuming. */
-@Tag("full")
 class WorkerLoanTest {
 
     private static final int DISK_BYTES = 4 << 20;
@@ -167,6 +166,7 @@ class WorkerLoanTest {
 
     @ParameterizedTest
     @EnumSource
+    @Tag("full")
     void shouldDrainIntoAnEmptyQueueAfterAnotherVirtualHostHasGrown(Style style) {
         int jobs = fill("jobs");
         fillOtherHost();
@@ -177,6 +177,7 @@ class WorkerLoanTest {
 
     @ParameterizedTest
     @EnumSource
+    @Tag("goal-liveness")
     void shouldDrainAFullQueueThatReceivesFollowUps(Style style) {
         int jobs = fill("jobs");
 
@@ -187,6 +188,7 @@ class WorkerLoanTest {
 
     @ParameterizedTest
     @EnumSource
+    @Tag("full")
     void shouldDrainAQueueWithinItsShareIntoAFullOne(Style style) {
         Sender sender = new Sender(owner);
         IntStream.range(0, 40).forEach(_ -> sender.sends(job("jobs", JOB_BYTES)));
@@ -198,6 +200,7 @@ class WorkerLoanTest {
 
     @ParameterizedTest
     @ValueSource(strings = {"jobs", "results"})
+    @Tag("full")
     void shouldDrainTransientMessagesThatExceedTheMemory(String target) {
         persistent = false;
         int jobs = fill("jobs");
@@ -207,6 +210,7 @@ class WorkerLoanTest {
     }
 
     @Test
+    @Tag("full")
     void shouldDrainAfterARestart() {
         int jobs = fill("jobs");
         fillOtherHost();
@@ -216,6 +220,7 @@ class WorkerLoanTest {
     }
 
     @Test
+    @Tag("full")
     void shouldNotGiveTheCreditToTheProducersThatAlreadyWait() {
         int jobs = fill("jobs");
         for (int i = 0; i < 30; i++) {
@@ -226,6 +231,7 @@ class WorkerLoanTest {
     }
 
     @Test
+    @Tag("full")
     void shouldCoverASendOfAHundredthOfTheCapacity() {
         fill("jobs");
         TestClient worker = broker.connect(1);
@@ -238,6 +244,7 @@ class WorkerLoanTest {
     }
 
     @Test
+    @Tag("full")
     void shouldCompleteJobsWhoseFirstSendsHaveExhaustedTheCommonHalf() {
         fill("jobs");
         List<RecordingCallback<Void>> confirms = new ArrayList<>();
@@ -255,6 +262,7 @@ class WorkerLoanTest {
     }
 
     @Test
+    @Tag("full")
     void shouldGrantProducerCreditOnceItsApplicationHoldsADelivery() {
         fill("jobs");
         TestClient worker = broker.connect(1);
@@ -270,6 +278,7 @@ class WorkerLoanTest {
     @ParameterizedTest
     @EnumSource(names = {"REQUEUED", "RETURNED", "INTERRUPTED"})
     @ExceedsLimit("Loans of workers")
+    @Tag("full")
     void shouldBoundAClientThatConsumesReturnsReconnectsAndRenamesItself(Delivery.Outcome outcome) {
         fill("jobs");
         long before = storedBytes("jobs");
@@ -295,6 +304,7 @@ class WorkerLoanTest {
 
     @ParameterizedTest
     @ValueSource(booleans = {true, false})
+    @Tag("full")
     void shouldStopAClientThatFeedsItsOwnSourceAtTheCeiling(boolean persistentSource) {
         TestClient foreign = broker.connect(1, UserPrincipal.named("foreign", UserAccess.ALL));
         foreign.declaresDurable("source", Map.of());
@@ -318,6 +328,7 @@ class WorkerLoanTest {
     }
 
     @Test
+    @Tag("full")
     void shouldNotGrowAForgottenQueueByTheTrafficOfItsApplication() {
         Sender flood = new Sender(owner);
         flood.fills("results");
@@ -335,6 +346,7 @@ class WorkerLoanTest {
     }
 
     @Test
+    @Tag("full")
     void shouldNotExceedAnExplicitLimitAndReturnTheLoanOfARejectedSend() {
         owner.declaresDurable("limited", Map.of());
         fill("jobs");
