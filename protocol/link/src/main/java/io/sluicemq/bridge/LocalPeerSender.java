@@ -1,7 +1,5 @@
 package io.sluicemq.bridge;
 
-import static java.util.Objects.requireNonNull;
-
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.Callback;
 import io.sluicemq.api.Completion;
@@ -15,6 +13,7 @@ import io.sluicemq.api.producer.PendingPublishResult;
 import io.sluicemq.api.producer.Producer;
 import io.sluicemq.api.producer.PublishRefusal;
 import io.sluicemq.api.producer.PublishResult;
+import io.sluicemq.api.producer.UnroutableHandler;
 import io.sluicemq.api.session.BrokerSession;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.protocol.amqp10.peer.PeerSender;
@@ -30,6 +29,8 @@ import org.apache.qpid.protonj2.types.transport.Attach;
 import org.apache.qpid.protonj2.types.transport.DeliveryState;
 import org.apache.qpid.protonj2.types.transport.ErrorCondition;
 import org.jspecify.annotations.Nullable;
+
+import static java.util.Objects.requireNonNull;
 
 /**
  * Publishes a shovel's deliveries on this broker, in their stored format. A delivery uses its consumer's window until
@@ -49,6 +50,7 @@ final class LocalPeerSender extends Producer implements PeerSender {
 
     LocalPeerSender(LocalPeerConnection connection, RouteSender handler, BrokerSession destination) {
         super(handler.loop);
+        unroutableHandler(UnroutableHandler.REJECT);
         this.connection = connection;
         this.handler = handler;
         this.destination = destination;

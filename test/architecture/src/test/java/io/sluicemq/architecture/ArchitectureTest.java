@@ -139,7 +139,7 @@ class ArchitectureTest {
         ArchitectureRules.onlyFrom(queue, "enqueuePromised", broker + "transaction.CommitTask", proxy)
                 .check(ProductionCode.CLASSES);
         ArchitectureRules.onlyFrom(proxy, "enqueue",
-                broker + "flow.publish.PublishWriter", broker + "flow.deadletter.DeadLetterRequest",
+                broker + "flow.publish.PublishWriter", broker + "flow.deadletter.RerouteRequest",
                 broker + "admin.notification.EventPublisher")
                 .check(ProductionCode.CLASSES);
         // These enqueue only after capacity has been reserved.

@@ -42,7 +42,7 @@ class MessageRemovalRulesTest {
     void shouldDeleteNoRecordOfAQueuedMessageElsewhere() {
         assertThat(usersOf("broker.queue.pending.DequeueHandler", "removeFromJournal")).containsOnly(
                 "DequeueHandler.remove", "PreparedMessages.discard", "ScheduledDeliveryHandler.discard",
-                "DeadLetterBacklog.dropFirst");
+                "DeadLetterBacklog.discard");
         assertThat(usersOf("broker.queue.context.QueueJournal", "recordRemoval")).containsOnly(
                 "DequeueHandler.removeFromJournal", "DequeueHandler.releaseRejected", "EnqueueHandler.enqueuePaged",
                 "DeadLetterPublisher.removeSource", "QueueJournalAdapter.discardRecord");

@@ -49,9 +49,9 @@ class PublishPathRulesTest {
     @Test
     void shouldEnqueueOnlyWhatAdmissionControlHasAdmitted() {
         assertThat(usersOf(BROKER + "eventloop.QueueProxy", "enqueue"))
-                .containsOnly("PublishWriter.enqueue", "DeadLetterRequest.enqueue", "EventRequest.onAdmitted");
+                .containsOnly("PublishWriter.enqueue", "RerouteRequest.enqueue", "EventRequest.onAdmitted");
         assertThat(usersOf(BROKER + "eventloop.QueueProxy", "enqueuePromised"))
-                .containsOnly("DeadLetterRequest.enqueue");
+                .containsOnly("RerouteRequest.enqueue");
         assertThat(usersOf(BROKER + "resource.capacity.CapacityAccount", "reserve"))
                 .containsOnly("AdmissionRequest.reserve", "PublishHandler.tryReserveInOneQueue");
     }
@@ -68,14 +68,20 @@ class PublishPathRulesTest {
                         "PublishWriter", // the alarm is a condition of admission, also for wills and diverts
                         "PendingPublish", // the connection's share, and then the commit's admission; moves and replays too
                         "ChunkWriter", // the connection's share
-                        "DeadLetterRequest", "SharedBodies", // GrowthAdmission, also for deferred messages
+                        "RerouteRequest", "SharedBodies", // growth is a condition of admission, also for deferred messages
                         "QueueJournalAdapter", "FanOutState", // a queue at its share writes nothing
                         "HistoryRecorder", // a history shrinks before any holder reaches its share
                         "HostImport"); // an import fails on a full disk
-        assertThat(usersOf(BROKER + "flow.deadletter.GrowthAdmission", "tryAdmit"))
-                .containsOnly("DeadLetterRouter.submit");
+        assertThat(usersOf(BROKER + "flow.deadletter.SharedBodies", "share"))
+                .containsOnly("RerouteRequest.onAdmitted");
         assertThat(usersOf(BROKER + "flow.deadletter.DeadLetterPublisher", "submit"))
-                .containsOnly("DeadLetterRouter.submit", "DeadLetterRouter.submitWithinLengthLimits");
+                .containsOnly("DeadLetterRouter.submit");
+    }
+
+    @Test
+    void shouldAddTheEdgesOfTheWaitGraphInOnePlace() {
+        assertThat(usersOf(BROKER + "resource.container.QueueAlarmState", "addWaits"))
+                .containsOnly("RerouteWait.begin");
     }
 
     @Test

@@ -13,7 +13,7 @@ import org.jspecify.annotations.Nullable;
  */
 public record BrowseRequest(
         @Omitted @Nullable String selector, @AllowedRange(min = 1) @Omitted @Nullable List<String> ids,
-        @AllowedValues({"unacknowledged", "delayed", "ready", "scheduled", "deferred"}) @AllowedRange(
+        @AllowedValues({"unacknowledged", "delayed", "ready", "scheduled", "deferred", "dead-lettering"}) @AllowedRange(
                 min = 1) @Omitted @Nullable List<String> states,
         @AllowedRange(min = 1, max = MessageFetch.MAX_COUNT) @Omitted @Nullable Integer count,
         @Omitted @Nullable String after, @AllowedRange @Omitted @Nullable Integer offset,

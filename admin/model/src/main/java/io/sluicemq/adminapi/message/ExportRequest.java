@@ -14,6 +14,6 @@ import org.jspecify.annotations.Nullable;
  */
 public record ExportRequest(
         @Omitted @Nullable String selector, @AllowedRange(min = 1) @Omitted @Nullable List<String> ids,
-        @AllowedValues({"unacknowledged", "delayed", "ready", "scheduled", "deferred"}) @AllowedRange(
+        @AllowedValues({"unacknowledged", "delayed", "ready", "scheduled", "deferred", "dead-lettering"}) @AllowedRange(
                 min = 1) @Omitted @Nullable List<String> states,
         @Omitted @Nullable String after, @AllowedRange @Omitted @Nullable Long fromPosition) implements MessageChoice {}

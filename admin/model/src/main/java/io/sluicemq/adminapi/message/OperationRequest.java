@@ -10,7 +10,7 @@ import org.jspecify.annotations.Nullable;
 /** Counts, retries, deletes or delivers messages. */
 public record OperationRequest(
         @Omitted @Nullable String selector, @AllowedRange(min = 1) @Omitted @Nullable List<String> ids,
-        @AllowedValues({"unacknowledged", "delayed", "ready", "scheduled", "deferred"}) @AllowedRange(
+        @AllowedValues({"unacknowledged", "delayed", "ready", "scheduled", "deferred", "dead-lettering"}) @AllowedRange(
                 min = 1) @Omitted @Nullable List<String> states,
         @AllowedRange(min = 1) @Omitted @Nullable Long count, @Omitted @Nullable Boolean preview,
         @JsonProperty("wait") @AllowedRange(

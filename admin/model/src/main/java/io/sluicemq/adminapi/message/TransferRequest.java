@@ -11,7 +11,7 @@ import org.jspecify.annotations.Nullable;
 public record TransferRequest(
         @Omitted @Nullable String queue, @Omitted @Nullable String exchange, @Omitted @Nullable String routingKey,
         @Omitted @Nullable String selector, @AllowedRange(min = 1) @Omitted @Nullable List<String> ids,
-        @AllowedValues({"unacknowledged", "delayed", "ready", "scheduled", "deferred"}) @AllowedRange(
+        @AllowedValues({"unacknowledged", "delayed", "ready", "scheduled", "deferred", "dead-lettering"}) @AllowedRange(
                 min = 1) @Omitted @Nullable List<String> states,
         @AllowedRange(min = 1) @Omitted @Nullable Long count, @Omitted @Nullable Boolean preview,
         @JsonProperty("wait") @AllowedRange(

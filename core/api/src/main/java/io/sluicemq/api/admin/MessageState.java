@@ -13,9 +13,11 @@ public enum MessageState {
     /** The message waits for its delivery time. */
     SCHEDULED,
     /** The broker has confirmed the message, which waits outside the queue for capacity. */
-    DEFERRED;
+    DEFERRED,
+    /** The message has failed or expired, and waits in its queue for its dead-letter target. */
+    DEAD_LETTERING;
 
     public String label() {
-        return name().toLowerCase(Locale.ROOT);
+        return name().toLowerCase(Locale.ROOT).replace('_', '-');
     }
 }

@@ -53,15 +53,15 @@ public record QueueView(
     }
 
     public long messages() {
-        return readyMessages + unsettledMessages + delayedMessages;
+        return dueMessages() + delayedMessages;
     }
 
     /** Omits the delayed messages, so that an autoscaler starts no consumers for them. */
     public long dueMessages() {
-        return readyMessages + unsettledMessages;
+        return readyMessages + unsettledMessages + pendingDeadLetters;
     }
 
-    /** Returns the size of the {@link #messages()}. */
+    /** Returns the size of the {@link #messages()}, without the pending dead letters. */
     public long bytes() {
         return readyBytes + unsettledBytes + delayedBytes;
     }

@@ -26,6 +26,7 @@ public abstract class Producer {
     private int parkedMessages;
     private @Nullable BlockedReason blockedReason;
     private @Nullable ProducerCredits credit;
+    private UnroutableHandler unroutableHandler = UnroutableHandler.CONFIRM;
 
     protected Producer(Loop loop) {
         this.loop = loop;
@@ -38,6 +39,15 @@ public abstract class Producer {
     /** Records the number of queues to which the latest message was routed. */
     public final void onRouted(int queues) {
         routedQueues = Math.max(1, queues);
+    }
+
+    /** Sets the handler of the publishes that follow. */
+    public final void unroutableHandler(UnroutableHandler handler) {
+        unroutableHandler = handler;
+    }
+
+    public final UnroutableHandler unroutableHandler() {
+        return unroutableHandler;
     }
 
     /** Registers one queue's request to throttle this producer. */

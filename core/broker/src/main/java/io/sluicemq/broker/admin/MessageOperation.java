@@ -205,7 +205,9 @@ public class MessageOperation {
         while (routed < batch.size() && publish(transaction, batch.get(routed).message())) {
             routed++;
         }
-        if (action.alarm() instanceof String alarm) {
+        boolean moves = messages != null && transaction.tryMove(messages.queue(),
+                batch.stream().limit(routed).map(Match::taken).filter(Objects::nonNull).toList());
+        if (!moves && routed > 0 && action.alarm() instanceof String alarm) {
             transaction.rollback();
             end(new BrokerError.Unavailable(alarm));
         } else if (routed > 0) {

@@ -4,7 +4,6 @@ import io.sluicemq.api.Completion;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.base.LoopTimeScheduler;
-import io.sluicemq.base.WorkScheduler;
 import io.sluicemq.broker.observe.metrics.LoopCounters;
 import java.util.LinkedHashSet;
 import java.util.List;
@@ -16,7 +15,7 @@ public final class LoopTasks {
 
     private final Loop loop;
     private final PeriodicChecks periodicChecks;
-    private final WorkScheduler matching;
+
     private final LoopTimeScheduler time;
     private final List<? extends Loop> loops;
 
@@ -27,7 +26,7 @@ public final class LoopTasks {
         this.loop = loop;
         this.loops = loops;
         this.periodicChecks = new PeriodicChecks(loop, counters);
-        this.matching = new WorkScheduler(loop);
+
         this.time = loop.timeScheduler();
     }
 
@@ -37,10 +36,6 @@ public final class LoopTasks {
 
     public PeriodicChecks periodicChecks() {
         return periodicChecks;
-    }
-
-    public WorkScheduler matching() {
-        return matching;
     }
 
     public LoopTimeScheduler time() {

@@ -42,6 +42,9 @@ public interface PublishObserver {
     /** Called with the route before and after the drop policy has removed the full queues. */
     default void onDropped(@Nullable HistoryId id, QueueProxy[] routed, QueueProxy[] remaining) {}
 
+    /** Called when a change of the routes has given a waiting message other queues. */
+    default void onRoutedAgain(@Nullable HistoryId id, QueueProxy[] before, QueueProxy[] after) {}
+
     /**
      * Returns the tap of a message for this many queues, or null. A tap is a queue of the observer that shares the
      * message's journal record. It needs no admission, so it is not in the route.

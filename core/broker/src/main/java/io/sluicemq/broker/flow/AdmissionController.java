@@ -1,7 +1,5 @@
 package io.sluicemq.broker.flow;
 
-import static java.util.Objects.requireNonNull;
-
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.admin.Counter;
 import io.sluicemq.api.message.ConnectionIdentity;
@@ -12,9 +10,13 @@ import io.sluicemq.api.producer.UncooperativeProducerAction;
 import io.sluicemq.api.producer.Wait;
 import io.sluicemq.api.topology.QueueKind;
 import io.sluicemq.base.Histogram;
+import io.sluicemq.base.Job;
+import io.sluicemq.base.Jobs;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.base.MixedKeyMap;
+import io.sluicemq.base.TouchedEntries;
+import io.sluicemq.base.resource.Holder;
 import io.sluicemq.broker.eventloop.QueueProxy;
 import io.sluicemq.broker.eventloop.RoutingResult;
 import io.sluicemq.broker.flow.AdmissionRequest.Stage;
@@ -37,6 +39,8 @@ import java.util.function.Consumer;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
+import static java.util.Objects.requireNonNull;
+
 /**
  * The line in which the messages of one session wait until they can be stored, or the broker's own messages of one
  * virtual host on one loop. Owned by the submitting loop.
@@ -52,11 +56,8 @@ import org.jspecify.annotations.Nullable;
 public final class AdmissionController {
 
     private static final Condition[] CONDITIONS = Condition.values();
-
-    /** The enqueues, beyond one per request, after which the admission of blocked requests yields the loop. */
-    private static final int MAX_FAN_OUT = 2048;
-    /** Limits the requests of one task in the same way. */
-    private static final int MAX_RETRIES = 512;
+    private static final String EARLIER_PUBLISHES = "its earlier publishes";
+    private static final String NEW_ROUTES = "the new routes of its waiting messages";
 
     private final RoutingView host;
     private final Loop loop;
@@ -69,6 +70,8 @@ public final class AdmissionController {
     private final Map<Object, ProducerWaitQueue> waitQueues = new MixedKeyMap<>();
     /** The waits of the requests without a predecessor. */
     private final Set<BlockedRequest> heads = new LinkedHashSet<>(0);
+
+    private final Runnable routeWatcher = this::checkRoutes;
 
     private int nextSequence;
     private int blockedProducers;
@@ -126,9 +129,11 @@ public final class AdmissionController {
         for (int i = from; i < CONDITIONS.length; i++) {
             Condition condition = CONDITIONS[i];
             UnmetCondition unmet = switch (condition) {
-                case ROUTE, CONTENT, LENGTH_PROMISE -> unmet(condition, request.pendingWork(condition));
-                case PREDECESSOR -> follows ? unmet(condition, "its earlier publishes") : barrier(request);
+                case ROUTE -> unmet(condition, awaitsNewRoute(request) ? NEW_ROUTES : request.pendingWork(condition));
+                case CONTENT, LENGTH_PROMISE -> unmet(condition, request.pendingWork(condition));
+                case PREDECESSOR -> follows ? unmet(condition, EARLIER_PUBLISHES) : barrier(request);
                 case ALARM -> isDeferred(request) ? null : unmet(condition, request.blockingAlarm());
+                case GROWTH -> unmet(condition, request.blockingGrowth());
                 case RATE -> unmet(condition, rateLimit(request));
                 case CAPACITY -> reserve(request, pool);
             };
@@ -209,7 +214,11 @@ public final class AdmissionController {
     // ---- the line
 
     private void enter(AdmissionRequest request, Object key, Object[] orderKeys, UnmetCondition unmet) {
-        ProducerWaitQueue queue = waitQueues.computeIfAbsent(key, ProducerWaitQueue::new);
+        if (waitQueues.isEmpty() && !internal) {
+            host.watchRoutes(loop, routeWatcher, true);
+        }
+        ProducerWaitQueue queue =
+                waitQueues.computeIfAbsent(key, _ -> new ProducerWaitQueue(key, host.routeChanges().begun()));
         AdmissionRequest previous = queue.append(request, orderKeys, unmet);
         ProducerWaitQueue.Run run = requireNonNull(request.run());
         boolean isHead = !run.hasPredecessor(request);
@@ -235,6 +244,9 @@ public final class AdmissionController {
         }
         if (isHead && request.run() != null && request.blocked() == null) { // the callbacks may re-enter
             await(request, unmet, false);
+        }
+        if (request.isWaiting()) {
+            checkRoute(request);
         }
     }
 
@@ -280,8 +292,7 @@ public final class AdmissionController {
     void resume(@Nullable AdmissionRequest first, CapacityAccount.@Nullable Grant pool) {
         ArrayDeque<AdmissionRequest> ready = new ArrayDeque<>();
         AdmissionRequest working = null;
-        int fanOut = 0;
-        int retries = 0;
+
         for (AdmissionRequest next = first; next != null; next = ready.pollFirst()) {
             if (next.run() == null || (next != first && !next.mayRetry())) {
                 continue; // its session closed while earlier requests were admitted
@@ -299,9 +310,9 @@ public final class AdmissionController {
                     working = unmet.condition().blocksProducer() ? working : next;
                 }
             }
-            fanOut += targets.length - 1;
-            if (!ready.isEmpty() && (fanOut > MAX_FAN_OUT || ++retries == MAX_RETRIES)) {
-                loop.atIterationEnd(() -> ready.forEach(later -> retry(later, null)));
+            TouchedEntries.add(targets.length);
+            if (!ready.isEmpty() && !jobs().hasTime()) {
+                jobs().submit(retrying(ready));
                 break;
             }
         }
@@ -312,6 +323,15 @@ public final class AdmissionController {
         }
     }
 
+    private Job retrying(Collection<AdmissionRequest> requests) {
+        return Job.forEach(requests, each -> retry(each, null), () -> {});
+    }
+
+    /** Returns the scheduler for the work of this line. */
+    public Jobs jobs() {
+        return loop.jobs(client.holder() instanceof Holder holder ? holder : Holder.virtualHost(host.name()));
+    }
+
     /** Takes a request out of the line, and adds those that are left without a predecessor to {@code ready}. */
     private void leave(AdmissionRequest request, Collection<AdmissionRequest> ready) {
         BlockedRequest blocked = request.blocked();
@@ -320,6 +340,9 @@ public final class AdmissionController {
         onLineChanged();
         if (queue.isEmpty()) {
             waitQueues.remove(queue.producer());
+            if (waitQueues.isEmpty()) {
+                host.watchRoutes(loop, routeWatcher, false);
+            }
             queue.blockedSinceNanos().ifPresent(this::onProducerUnblocked);
         }
         if (blocked != null) {
@@ -367,8 +390,8 @@ public final class AdmissionController {
             retryScheduled = true;
             loop.execute(() -> {
                 retryScheduled = false;
-                heads.stream().filter(each -> each.condition() != Condition.CAPACITY).toList()
-                        .forEach(each -> retry(each.request(), null));
+                jobs().run(retrying(heads.stream().filter(each -> each.condition() != Condition.CAPACITY)
+                        .map(BlockedRequest::request).toList()));
             });
         }
     }
@@ -379,6 +402,62 @@ public final class AdmissionController {
             blocked.stop();
             retry(request, null);
         }
+    }
+
+    // ---- changes of the routes
+
+    private void checkRoutes() {
+        waitQueues.values().forEach(this::checkRoutes);
+    }
+
+    void checkRoutes(ProducerWaitQueue queue) {
+        if (queue.findsOutdatedRoute(host.routeChanges())) {
+            queue.beginPass(this, host.routeChanges());
+        }
+    }
+
+    private void checkRoute(AdmissionRequest request) {
+        if (request.run() instanceof ProducerWaitQueue.Run run && request.hasOutdatedRoute(host.routeChanges())) {
+            run.waitQueue().beginPass(this, host.routeChanges());
+        }
+    }
+
+    private boolean awaitsNewRoute(AdmissionRequest request) {
+        checkRoute(request);
+        return request.run() instanceof ProducerWaitQueue.Run run && run.awaitsPass();
+    }
+
+    /** Ends the current wait of a request that a {@link RoutingPass} has reached. */
+    void awaitRoute(AdmissionRequest request) {
+        if (request.blocked() instanceof BlockedRequest blocked) {
+            blocked.stop();
+        }
+        await(request, requireNonNull(unmet(Condition.ROUTE, NEW_ROUTES)), false);
+    }
+
+    /** Moves a request without a predecessor to the order of a {@link RoutingPass}, and tests it if it is first there. */
+    void lineUpAgain(AdmissionRequest request, Map<Object, ArrayDeque<ProducerWaitQueue.Run>> order,
+            boolean hasNewTargets) {
+        ProducerWaitQueue.Run former = requireNonNull(request.run());
+        BlockedRequest blocked = request.blocked();
+        UnmetCondition cause = former.cause();
+        List<AdmissionRequest> successors = new ArrayList<>();
+        former.waitQueue().remove(request, successors);
+        former.waitQueue().append(order, request, hasNewTargets ? request.orderKeys() : former.keys(), cause);
+        ProducerWaitQueue.Run run = requireNonNull(request.run());
+        run.setBehind(requireNonNull(unmet(Condition.PREDECESSOR, EARLIER_PUBLISHES)), request.sinceNanos());
+        successors.forEach(this::awaitRoute);
+        if (blocked != null && blocked.condition() != Condition.ROUTE && !run.hasPredecessor(request)) {
+            run.setBlocked(blocked, cause); // it keeps its place at a gate, or the work that it awaits
+        } else if (blocked != null) {
+            heads.remove(blocked);
+            blocked.stop();
+        }
+        if (hasNewTargets) {
+            request.setClaim(null);
+        }
+        onLineChanged();
+        retry(request, null);
     }
 
     // ---- leaving the line without admission
@@ -465,7 +544,11 @@ public final class AdmissionController {
 
     /** Whether an earlier request with the same key waits under one of these {@link AdmissionRequest#orderKeys}. */
     public boolean mustFollow(Object key, Object[] orderKeys) {
-        return waitQueues.get(key) instanceof ProducerWaitQueue queue && queue.covers(orderKeys);
+        if (!(waitQueues.get(key) instanceof ProducerWaitQueue queue)) {
+            return false;
+        }
+        checkRoutes(queue); // the caller may have a new route of which this loop has not been notified yet
+        return queue.covers(orderKeys);
     }
 
     /** Returns the recorded waits of the requests without a predecessor, and of credit that awaits a rate limit. */

@@ -1,7 +1,5 @@
 package io.sluicemq.broker.flow;
 
-import static java.util.Objects.requireNonNull;
-
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.admin.Counter;
 import io.sluicemq.api.message.Message;
@@ -16,11 +14,14 @@ import io.sluicemq.broker.resource.capacity.CapacityAccount;
 import io.sluicemq.broker.settings.AddressFullPolicy;
 import java.util.Arrays;
 import java.util.Collections;
+import java.util.Comparator;
 import java.util.IdentityHashMap;
 import java.util.List;
 import java.util.Set;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
+
+import static java.util.Objects.requireNonNull;
 
 /**
  * An all-or-nothing request for capacity in a set of accounts: a publish, a dead-lettered message, a commit or a
@@ -28,6 +29,9 @@ import org.jspecify.annotations.Nullable;
  * Owned by the submitting loop. {@code target} parameters index {@link #targets()}.
  */
 public abstract class AdmissionRequest {
+
+    /** Orders the requests of one line by their {@link #sequence}. */
+    public static final Comparator<AdmissionRequest> SUBMISSION_ORDER = (one, other) -> one.seq - other.seq;
 
     private static final CapacityAccount[] NO_ACCOUNTS = {};
 
@@ -228,6 +232,16 @@ public abstract class AdmissionRequest {
         throw new IllegalStateException("no work meets " + condition);
     }
 
+    /** Returns whether the line must call {@link #routeAgain}, because it may no longer reach one of its targets. */
+    protected boolean hasOutdatedRoute(RouteChanges changes) {
+        return false;
+    }
+
+    /** Replaces its targets or rejects it. Then runs {@code done}, at once or later, even if it has left the line. */
+    protected void routeAgain(Runnable done) {
+        throw new IllegalStateException("the request has a fixed route");
+    }
+
     /** Changes the targets to a deferral queue if the request would otherwise overtake the messages in it. */
     protected void followDeferredMessages() {}
 
@@ -241,6 +255,11 @@ public abstract class AdmissionRequest {
      * capacity, so no full policy acts on a request that an alarm blocks.
      */
     protected @Nullable BlockedReason blockingAlarm() {
+        return null;
+    }
+
+    /** Describes the limit that keeps a message of another queue from its targets, or returns null. */
+    protected @Nullable String blockingGrowth() {
         return null;
     }
 
@@ -449,7 +468,7 @@ public abstract class AdmissionRequest {
     /** Called before a request that has waited is tried. */
     public void refreshTargets(RoutingView host) {}
 
-    final void setTargets(QueueProxy[] queues, CapacityAccount[] accounts) {
+    protected final void setTargets(QueueProxy[] queues, CapacityAccount[] accounts) {
         targets = queues;
         exchanges = accounts;
     }

@@ -93,8 +93,12 @@ public final class BlockedRequest implements CapacityRequest.Requester {
             producer.onBlockedReasonChanged(next.reason());
         }
         switch (condition()) {
-            case ROUTE, CONTENT, LENGTH_PROMISE -> request.startWork(condition(), this::onWorkDone);
-            case PREDECESSOR, ALARM -> scheduleTimeout(); // until AdmissionController.retryBlocked
+            case ROUTE, CONTENT, LENGTH_PROMISE -> {
+                if (condition() != Condition.ROUTE || !requireNonNull(request.run()).awaitsPass()) {
+                    request.startWork(condition(), this::onWorkDone);
+                }
+            }
+            case PREDECESSOR, ALARM, GROWTH -> scheduleTimeout(); // until AdmissionController.retryBlocked
             case RATE -> {
                 requireNonNull(request.claim()).await(() -> admission.retry(request, null));
                 scheduleTimeout();

@@ -7,12 +7,14 @@ import io.sluicemq.api.producer.WaitReason;
  * them. The table that opens docs/reference/flow-control.md has one row for each.
  */
 public enum Condition {
-    /** The selectors of its queues have been evaluated. */
+    /** The selectors of its queues have been evaluated, again if its route has changed while it waited. */
     ROUTE(WaitReason.YIELDING, false),
     /** No earlier message of its producer waits under one of its order keys. */
     PREDECESSOR(WaitReason.PENDING_REQUESTS, true),
     /** No memory or disk alarm applies to its queues. */
     ALARM(WaitReason.ALARM, true),
+    /** Its targets may grow by what it adds, if it comes from another queue. */
+    GROWTH(WaitReason.ALARM, true),
     /** Its turn has come in every rate limit. */
     RATE(WaitReason.RATE_LIMIT, true),
     /** Capacity is reserved in all its accounts. */

@@ -58,9 +58,13 @@ public abstract class MessageAdmissionRequest extends AdmissionRequest {
 
     /** Replaces the targets, and counts the message against no topic or exchange. */
     protected final void redirect(QueueProxy[] targets) {
+        redirect(targets, null);
+    }
+
+    protected final void redirect(QueueProxy[] targets, @Nullable MulticastAccounts accounts) {
         routed = targets;
-        exchange = null;
-        setTargets(targets, exchanges(null));
+        exchange = accounts;
+        setTargets(targets, accounts == null ? exchanges(null) : accounts.all().toArray(CapacityAccount[]::new));
     }
 
     /** Saves memory by using the other request's arrays. Returns false if its targets or accounts differ. */

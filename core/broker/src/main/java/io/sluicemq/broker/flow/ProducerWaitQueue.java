@@ -1,10 +1,9 @@
 package io.sluicemq.broker.flow;
 
-import static java.util.Objects.requireNonNull;
-
 import io.sluicemq.api.producer.Wait;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.base.MixedKeyMap;
+import io.sluicemq.base.TouchedEntries;
 import io.sluicemq.broker.eventloop.QueueProxy;
 import io.sluicemq.broker.resource.capacity.CapacityAccount;
 import java.util.AbstractCollection;
@@ -22,6 +21,8 @@ import java.util.function.Predicate;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
+import static java.util.Objects.requireNonNull;
+
 /**
  * One producer's part of the line. Order is preserved per {@linkplain AdmissionRequest#orderKeys key}, not across keys:
  * a request has no predecessor once it is first for all its keys. Owned by the producer's loop.
@@ -37,7 +38,13 @@ final class ProducerWaitQueue extends AbstractCollection<AdmissionRequest> {
 
     private final Object producer;
     private final Set<Run> runs = new LinkedHashSet<>(2);
-    private final Map<Object, ArrayDeque<Run>> byKey = new MixedKeyMap<>();
+
+    /** The order of the runs that new requests join. A {@link RoutingPass} moves the requests to another one. */
+    private Map<Object, ArrayDeque<Run>> order = new MixedKeyMap<>();
+    private @Nullable RoutingPass pass;
+
+    /** The {@link RouteChanges#begun} with which its requests were last compared. */
+    private long checkedChanges;
     private int size;
     /** When the first request that blocks the producer arrived; empty while there has been none. */
     private OptionalLong blockedSinceNanos = OptionalLong.empty();
@@ -45,6 +52,7 @@ final class ProducerWaitQueue extends AbstractCollection<AdmissionRequest> {
     /** Requests with the same keys, in order. Only the first can be without a predecessor. */
     final class Run {
         private final ArrayDeque<AdmissionRequest> requests = new ArrayDeque<>(2);
+        private final Map<Object, ArrayDeque<Run>> byKey;
         private Object[] keys;
         private int predecessors;
         /** The condition that last blocked a request of this run; initially that of its predecessor. */
@@ -54,13 +62,29 @@ final class ProducerWaitQueue extends AbstractCollection<AdmissionRequest> {
         /** Shared by the requests that have a predecessor. */
         private @Nullable Wait behind;
 
-        private Run(Object[] keys, UnmetCondition cause) {
+        private Run(Map<Object, ArrayDeque<Run>> byKey, Object[] keys, UnmetCondition cause) {
+            this.byKey = byKey;
             this.keys = keys;
             this.cause = cause;
         }
 
         ProducerWaitQueue waitQueue() {
             return ProducerWaitQueue.this;
+        }
+
+        /** Returns whether its requests must not be admitted until a {@link RoutingPass} has reached them. */
+        boolean awaitsPass() {
+            return pass != null && byKey == order;
+        }
+
+        Object[] keys() {
+            return keys;
+        }
+
+        /** Returns null once all its requests have left. */
+        @Nullable
+        AdmissionRequest first() {
+            return requests.peekFirst();
         }
 
         boolean hasPredecessor(AdmissionRequest request) {
@@ -110,7 +134,8 @@ final class ProducerWaitQueue extends AbstractCollection<AdmissionRequest> {
         }
     }
 
-    ProducerWaitQueue(Object producer) {
+    ProducerWaitQueue(Object producer, long changes) {
+        this.checkedChanges = changes;
         this.producer = producer;
     }
 
@@ -153,10 +178,10 @@ final class ProducerWaitQueue extends AbstractCollection<AdmissionRequest> {
         };
     }
 
-    /** Whether a request waits under one of the keys. */
+    /** Whether a request waits under one of the keys, or may do so once it has its new route. */
     boolean covers(Object[] orderKeys) {
         for (Object key : orderKeys) {
-            if (byKey.containsKey(key)) {
+            if (pass != null || order.containsKey(key)) {
                 return true;
             }
         }
@@ -166,9 +191,20 @@ final class ProducerWaitQueue extends AbstractCollection<AdmissionRequest> {
     /** Appends a request, and returns the one before it in its run, or null. */
     @Nullable
     AdmissionRequest append(AdmissionRequest request, Object[] orderKeys, UnmetCondition unmet) {
-        Run run = lastRunWith(orderKeys);
+        AdmissionRequest previous = append(order, request, orderKeys, unmet);
+        if (pass != null && previous == null) {
+            pass.add(requireNonNull(request.run()));
+        }
+        return previous;
+    }
+
+    /** Appends a request to the order of a pass. */
+    @Nullable
+    AdmissionRequest append(Map<Object, ArrayDeque<Run>> byKey, AdmissionRequest request, Object[] orderKeys,
+            UnmetCondition unmet) {
+        Run run = lastRunWith(byKey, orderKeys);
         if (run == null) {
-            run = new Run(orderKeys, unmet);
+            run = new Run(byKey, orderKeys, unmet);
             runs.add(run);
             for (Object key : orderKeys) {
                 ArrayDeque<Run> fifo = byKey.computeIfAbsent(key, _ -> new ArrayDeque<>(2));
@@ -184,13 +220,13 @@ final class ProducerWaitQueue extends AbstractCollection<AdmissionRequest> {
         return previous;
     }
 
-    private @Nullable Run lastRunWith(Object[] orderKeys) {
-        Run last = orderKeys.length == 0 ? null : lastUnder(orderKeys[0]);
+    private static @Nullable Run lastRunWith(Map<Object, ArrayDeque<Run>> byKey, Object[] orderKeys) {
+        Run last = orderKeys.length == 0 ? null : lastUnder(byKey, orderKeys[0]);
         return last != null && Arrays.equals(last.keys, orderKeys)
-                && Arrays.stream(orderKeys).allMatch(key -> lastUnder(key) == last) ? last : null;
+                && Arrays.stream(orderKeys).allMatch(key -> lastUnder(byKey, key) == last) ? last : null;
     }
 
-    private @Nullable Run lastUnder(Object key) {
+    private static @Nullable Run lastUnder(Map<Object, ArrayDeque<Run>> byKey, Object key) {
         return byKey.get(key) instanceof ArrayDeque<Run> fifo ? fifo.getLast() : null;
     }
 
@@ -223,11 +259,11 @@ final class ProducerWaitQueue extends AbstractCollection<AdmissionRequest> {
 
     private void dequeue(Run run, Object[] orderKeys, Collection<AdmissionRequest> ready) {
         for (Object key : orderKeys) {
-            ArrayDeque<Run> fifo = requireNonNull(byKey.get(key));
+            ArrayDeque<Run> fifo = requireNonNull(run.byKey.get(key));
             boolean wasFirst = fifo.peekFirst() == run;
             fifo.remove(run);
             if (fifo.isEmpty()) {
-                byKey.remove(key);
+                run.byKey.remove(key);
             } else if (wasFirst && --fifo.getFirst().predecessors == 0) {
                 ready.add(fifo.getFirst().requests.getFirst());
             }
@@ -240,6 +276,7 @@ final class ProducerWaitQueue extends AbstractCollection<AdmissionRequest> {
         for (QueueProxy target : first.targets()) {
             if (target.queue().account() == account) {
                 Object[] keys = requireNonNull(first.run()).keys;
+                Map<Object, ArrayDeque<Run>> byKey = requireNonNull(first.run()).byKey;
                 requireNonNull(byKey.get(byKey.containsKey(target) ? target : keys[keys.length - 1])).stream()
                         .flatMap(run -> run.requests.stream()).limit(MAX_BATCH).filter(each -> each != first)
                         .forEach(each -> {
@@ -254,5 +291,34 @@ final class ProducerWaitQueue extends AbstractCollection<AdmissionRequest> {
     /** Returns a request without a predecessor, and those on whose behalf it waits. */
     Stream<AdmissionRequest> representedBy(AdmissionRequest head) {
         return runs.stream().filter(run -> run.head() == head).flatMap(run -> run.requests.stream());
+    }
+
+    // ---- changes of the routes
+
+    /** Tests the first request of each run, once for each change. Any other is tested when it becomes first. */
+    boolean findsOutdatedRoute(RouteChanges changes) {
+        long begun = changes.begun();
+        if (pass != null || checkedChanges == begun) {
+            return false;
+        }
+        checkedChanges = begun;
+        TouchedEntries.add(runs.size());
+        return runs.stream().anyMatch(run -> run.requests.stream().filter(AdmissionRequest::isWaiting).limit(1)
+                .anyMatch(first -> first.hasOutdatedRoute(changes)));
+    }
+
+    /** Routes the requests again, unless a pass is running. That one is then followed by another test. */
+    void beginPass(AdmissionController admission, RouteChanges changes) {
+        checkedChanges = -1;
+        if (pass == null) {
+            pass = new RoutingPass(admission, this, changes);
+            runs.forEach(pass::add);
+            admission.jobs().submit(pass);
+        }
+    }
+
+    void endPass(Map<Object, ArrayDeque<Run>> next) {
+        order = next;
+        pass = null;
     }
 }

@@ -28,6 +28,11 @@ public interface RoutingView {
 
     RoutingRules rules();
 
+    RouteChanges routeChanges();
+
+    /** Adds or removes a task that runs on the caller's loop after the {@link #routeChanges}. */
+    void watchRoutes(Loop here, Runnable watcher, boolean watches);
+
     AddressSettings settings();
 
     BrokerConfig config();

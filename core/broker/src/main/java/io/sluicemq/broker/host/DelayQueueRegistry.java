@@ -108,7 +108,7 @@ final class DelayQueueRegistry implements TopologyListener, OverdueQueues {
 
     private void onJournalCapacity() {
         awaitsJournal = false;
-        host.queueHost(host.home().loop().index()).retryDeadLetters();
+        host.queueHost(host.home().loop().index()).notifyRouteWatchers();
     }
 
     private void restore(String exchange) {

@@ -3,7 +3,9 @@ package io.sluicemq.broker.host;
 import io.sluicemq.broker.eventloop.QueueProxy;
 import io.sluicemq.broker.routing.Binding;
 import io.sluicemq.broker.routing.Exchange;
+import io.sluicemq.broker.routing.ExchangeType;
 import io.sluicemq.broker.routing.RoutingTable;
+import io.sluicemq.broker.routing.RoutingTableUpdateResult;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.HashSet;
@@ -11,7 +13,10 @@ import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
+
+import static java.util.Objects.requireNonNull;
 
 /** Follows the bindings between exchanges, and their alternate exchanges, whatever a message's key is. */
 record ExchangeGraph(RoutingTable<QueueProxy> table) {
@@ -42,8 +47,36 @@ record ExchangeGraph(RoutingTable<QueueProxy> table) {
 
     /** Returns the bound queues that a message for an exchange can reach. */
     Set<QueueProxy> queuesBehind(String start) {
+        return queuesBehind(List.of(start));
+    }
+
+    /** Returns the queues from which a new binding may take messages: those of a hash ring or an alternate exchange. */
+    Set<QueueProxy> displacedBy(Binding added) {
+        Exchange<QueueProxy> source = requireNonNull(table.exchange(added.source()));
+        if (source.bindingCount() > 0 && source.type() == ExchangeType.CONSISTENT_HASH) {
+            return queuesBehind(source.name());
+        }
+        return source.alternate() instanceof String alternate ? queuesBehind(alternate) : Set.of();
+    }
+
+    /** Returns the remaining queues that lose a route by a change of this table. A deleted queue blocks nobody. */
+    Set<QueueProxy> cutOffBy(RoutingTableUpdateResult.Applied<QueueProxy> change) {
+        Set<QueueProxy> queues = queuesBehind(Stream.concat(change.deletedExchanges().stream().map(Exchange::name),
+                change.removedBindings().stream().filter(each -> each.kind() == Binding.Kind.EXCHANGE)
+                        .map(Binding::destination))
+                .toList());
+        for (Binding each : change.removedBindings()) {
+            if (each.kind() == Binding.Kind.QUEUE && table.queue(each.destination()) instanceof QueueProxy queue) {
+                queues.add(queue);
+            }
+        }
+        queues.removeIf(each -> change.table().queue(each.queue().name()) == null);
+        return queues;
+    }
+
+    private Set<QueueProxy> queuesBehind(List<String> exchanges) {
         Set<QueueProxy> queues = new LinkedHashSet<>();
-        List<String> names = new ArrayList<>(List.of(start));
+        List<String> names = new ArrayList<>(exchanges);
         Set<String> visited = new HashSet<>();
         while (!names.isEmpty()) {
             String name = names.removeLast();

@@ -3,6 +3,7 @@ package io.sluicemq.broker.host;
 import io.sluicemq.api.admin.Counter;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.topology.QueueKind;
+import io.sluicemq.base.Job;
 import io.sluicemq.base.LogRateLimiter;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.base.resource.Resource;
@@ -26,8 +27,10 @@ import io.sluicemq.broker.queue.pending.QueueState;
 import io.sluicemq.broker.resource.capacity.CapacityAccount;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
+import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Objects;
+import java.util.Set;
 import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 
@@ -39,6 +42,9 @@ public final class LoopQueueHost implements QueueHost {
     private final LoopContext context;
     private final QueueServices services;
     private final DeadLetterPublisher deadLetters;
+    private final Set<Runnable> routeWatchers = new LinkedHashSet<>(0);
+    private long notifiedChanges;
+    private boolean notifying;
     private final List<Runnable> awaitingJournal = new ArrayList<>(0);
     private final Runnable capacityListener = this::onJournalCapacity;
     private PublishObserver observer = PublishObserver.NONE;
@@ -114,8 +120,27 @@ public final class LoopQueueHost implements QueueHost {
         return deadLetters.admission();
     }
 
-    void retryDeadLetters() {
+    void watchRoutes(Runnable watcher, boolean watches) {
+        if (watches ? routeWatchers.add(watcher) : routeWatchers.remove(watcher)) {
+            host.addRouteWatchers(watches ? 1 : -1);
+        }
+    }
+
+    void notifyRouteWatchers() {
         deadLetters.retryHeld();
+        notifySessions();
+    }
+
+    private void notifySessions() {
+        long changes = host.routeChanges().version();
+        if (!notifying && changes != notifiedChanges) {
+            notifying = true;
+            notifiedChanges = changes;
+            admission().jobs().submit(Job.forEach(List.copyOf(routeWatchers), Runnable::run, () -> {
+                notifying = false;
+                notifySessions();
+            }));
+        }
     }
 
     @Override

@@ -253,6 +253,7 @@ final class QueueJournalAdapter implements QueueJournal {
         if (position < 0) {
             return position == BrokerJournal.TOO_LARGE ? TOO_LARGE : JOURNAL_FULL;
         }
+
         onStored(false, message.memoryBytes(), lastRecordBytes());
         queue.disk().addBorrowedBytes(-lastRecordBytes());
         return position;

@@ -1,7 +1,5 @@
 package io.sluicemq.broker.host;
 
-import static java.util.Objects.requireNonNull;
-
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.BrokerError.Kind;
 import io.sluicemq.api.Callback;
@@ -45,9 +43,12 @@ import io.sluicemq.broker.settings.options.QueueOptions;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.Set;
 import java.util.function.Predicate;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
+
+import static java.util.Objects.requireNonNull;
 
 /**
  * The single writer of a virtual host's exchanges, queues and bindings, owned by the host's home loop. Each change
@@ -282,7 +283,7 @@ public final class TopologyWriter {
                             spec.destination(),
                             response)) {
                 home.counters().increment(Counter.BINDINGS);
-                publish(applied, record);
+                publish(applied, record, new ExchangeGraph(published.get()).displacedBy(binding));
                 host.onBound(binding);
                 removeReplacedBy(binding);
                 respond(record != null, response, null);
@@ -389,6 +390,12 @@ public final class TopologyWriter {
 
     /** Journals the change and publishes the new table; returns whether the change is durable. */
     private boolean publish(RoutingTableUpdateResult.Applied<QueueProxy> applied, @Nullable TopologyRecord added) {
+        return publish(applied, added, new ExchangeGraph(published.get()).cutOffBy(applied));
+    }
+
+    /** @param affected the queues that some messages may no longer reach */
+    private boolean publish(RoutingTableUpdateResult.Applied<QueueProxy> applied, @Nullable TopologyRecord added,
+            Set<QueueProxy> affected) {
         boolean durable = added != null;
         home.counters().add(Counter.EXCHANGES, -applied.deletedExchanges().size());
         home.counters().add(Counter.BINDINGS, -applied.removedBindings().size());
@@ -410,7 +417,11 @@ public final class TopologyWriter {
         if (added != null) {
             append(added);
         }
-        published.publish(applied.table());
+        if (affected.isEmpty()) {
+            published.publish(applied.table());
+        } else {
+            host.routeChanges().apply(affected, () -> published.publish(applied.table()));
+        }
         host.routesChanged();
         host.onUnbound(applied.removedBindings(), before);
         for (Exchange<QueueProxy> exchange : applied.deletedExchanges()) {
@@ -641,7 +652,8 @@ public final class TopologyWriter {
         publish(applied,
                 isJournaled(published.get(), binding)
                         ? Bound.of(host.name(), binding.toSpec(), budget.userOf(binding))
-                        : null);
+                        : null,
+                new ExchangeGraph(published.get()).displacedBy(binding));
         host.onBound(binding);
     }
 

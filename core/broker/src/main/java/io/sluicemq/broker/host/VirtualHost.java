@@ -1,7 +1,5 @@
 package io.sluicemq.broker.host;
 
-import static java.util.Objects.requireNonNull;
-
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.Completion;
 import io.sluicemq.api.auth.ResourceQuotas;
@@ -28,6 +26,7 @@ import io.sluicemq.broker.eventloop.LoopStorage;
 import io.sluicemq.broker.eventloop.PublishObserver;
 import io.sluicemq.broker.eventloop.QueueProxy;
 import io.sluicemq.broker.eventloop.RoutingResult;
+import io.sluicemq.broker.flow.RouteChanges;
 import io.sluicemq.broker.flow.RoutingView;
 import io.sluicemq.broker.flow.credit.CreditRegistry;
 import io.sluicemq.broker.queue.Queue;
@@ -70,6 +69,8 @@ import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
+import static java.util.Objects.requireNonNull;
+
 /**
  * A tenant with its own exchanges, queues and bindings. Any loop may read its published {@link RoutingTable};
  * {@link TopologyWriter} is the only writer.
@@ -103,6 +104,7 @@ public final class VirtualHost implements RoutingView {
     private final LoopContext[] contexts;
     private final CreditRegistry[] credits;
     private final ConcurrentCounter routeWatchers = new ConcurrentCounter();
+    private final RouteChanges routeChanges = new RouteChanges();
     private boolean routeUpdateScheduled;
     private final BrokerConfig config;
     /** Topology changes waiting for journal capacity, in order. */
@@ -275,7 +277,7 @@ public final class VirtualHost implements RoutingView {
             context.loop().execute(() -> context.loop().jobs(holder)
                     .run(Job.forEach(queuesOn(context.loop()), Queue::onUnfrozen, () -> {})));
         }
-        home.loop().execute(() -> retryDeadLetters(home.loop())); // see OverdueQueues.isPostponed
+        home.loop().execute(() -> notifyRouteWatchers(home.loop())); // see OverdueQueues.isPostponed
     }
 
     /** Visits the queues of the routing table in a job on each loop. Call on the topology's loop, where {@code done} runs. */
@@ -548,9 +550,19 @@ public final class VirtualHost implements RoutingView {
 
     // ---- credit
 
-    /** Counts credit reservations and queues that hold dead letters. Call from any loop, before a route lookup. */
+    /** Counts credit reservations and the owners of waiting messages. Call from any loop, before a route lookup. */
     public void addRouteWatchers(int delta) {
         routeWatchers.add(delta);
+    }
+
+    @Override
+    public RouteChanges routeChanges() {
+        return routeChanges;
+    }
+
+    @Override
+    public void watchRoutes(Loop here, Runnable watcher, boolean watches) {
+        queueHosts[here.index()].watchRoutes(watcher, watches);
     }
 
     /** Makes the route watchers follow the new routing table. Call on the topology's loop. */
@@ -563,15 +575,15 @@ public final class VirtualHost implements RoutingView {
                 for (LoopContext context : contexts) {
                     home.loop().send(context.loop(), () -> credits[context.loop().index()].routesChanged(this));
                 }
-                retryDeadLetters(home.loop());
+                notifyRouteWatchers(home.loop());
             });
         }
     }
 
-    private void retryDeadLetters(Loop here) {
+    private void notifyRouteWatchers(Loop here) {
         if (routeWatchers.sum() > 0) {
             for (LoopContext context : contexts) {
-                here.send(context.loop(), queueHosts[context.loop().index()]::retryDeadLetters);
+                here.send(context.loop(), queueHosts[context.loop().index()]::notifyRouteWatchers);
             }
         }
     }
@@ -727,7 +739,7 @@ public final class VirtualHost implements RoutingView {
         settings.publish(next);
         extensions.forEach(HostExtension::applySettings);
         if (!before.routing().equals(next.routing())) {
-            rules.publish(next.routing().in(name));
+            routeChanges.applyToAll(() -> rules.publish(next.routing().in(name)));
             ruleApplier.apply();
             routesChanged();
         }
@@ -739,7 +751,10 @@ public final class VirtualHost implements RoutingView {
             return;
         }
         if (!before.policiesOf(name).equals(policies())) {
-            table.publish(withPolicies(table.get()));
+            RoutingTable<QueueProxy> changed = withPolicies(table.get());
+            if (changed != table.get()) {
+                routeChanges.applyToAll(() -> table.publish(changed));
+            }
             routesChanged();
         }
         topicAccounts.settings(next);
@@ -764,7 +779,7 @@ public final class VirtualHost implements RoutingView {
 
     private void onQueuesConfigured(AddressSettings before, AddressSettings next,
             List<CompletableFuture<Void>> applied) {
-        retryDeadLetters(home.loop());
+        notifyRouteWatchers(home.loop());
         Runnable complete = () -> {
             for (LoopContext context : contexts) {
                 home.loop().send(context.loop(), () -> applied.get(context.loop().index()).complete(null));

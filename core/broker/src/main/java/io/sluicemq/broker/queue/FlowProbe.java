@@ -22,6 +22,7 @@ import io.sluicemq.broker.queue.entry.QueueEntry;
 import io.sluicemq.broker.queue.slowconsumer.OldestMessageAge;
 import io.sluicemq.broker.queue.slowconsumer.SubscriptionGuard;
 import io.sluicemq.broker.resource.capacity.CapacityAccount;
+import io.sluicemq.broker.resource.container.MessageContainer;
 import io.sluicemq.broker.settings.AddressFullPolicy;
 import io.sluicemq.broker.settings.AddressLimits;
 import java.util.ArrayList;
@@ -232,7 +233,10 @@ final class FlowProbe {
     private DeadLetters deadLetters() {
         QueueGauges gauges = queue.facade().gauges();
         FailureLog log = queue.dequeue().recordedFailures();
-        String chain = gauges.describeDeadLetterWait();
+        String chain = queue.facade().disk().blockedBy() instanceof MessageContainer full
+                ? "producers wait because the messages that have moved on to '" + full.account().name()
+                        + "' exceed its share of the disk"
+                : gauges.describeDeadLetterWait();
         String held = gauges.describeHeldDeadLetters();
         boolean blocked = chain != null || queue.deadLetters().blockedDeadLetters() > 0;
         if (log == null && !blocked) {

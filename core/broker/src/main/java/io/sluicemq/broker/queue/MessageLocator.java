@@ -5,7 +5,6 @@ import static java.util.Objects.requireNonNull;
 import io.sluicemq.api.admin.MessageSelection;
 import io.sluicemq.api.admin.MessageState;
 import io.sluicemq.api.message.Message;
-import io.sluicemq.api.message.RemovalReason;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.broker.queue.entry.QueueEntry;
 import io.sluicemq.broker.queue.index.PagedIndex;
@@ -197,10 +196,14 @@ final class MessageLocator {
         return defers ? MessageState.DEFERRED : MessageState.READY;
     }
 
+    private MessageState leavingState() {
+        return defers ? MessageState.DEFERRED : MessageState.DEAD_LETTERING;
+    }
+
     /** Returns the number of a section's messages that may be in a selected state. */
     private long size(int of) {
         return switch (of) {
-            case LEAVING -> defers && states.contains(readyState()) ? queue.facade().gauges().pendingDeadLetters() : 0;
+            case LEAVING -> states.contains(leavingState()) ? queue.facade().gauges().pendingDeadLetters() : 0;
             case UNSETTLED -> states.contains(MessageState.UNACKNOWLEDGED)
                     ? queue.unacked().size()
                     : states.contains(MessageState.DELAYED) ? queue.redeliveries().size() : 0;
@@ -299,16 +302,16 @@ final class MessageLocator {
         };
     }
 
-    /** Deferred messages expire at once and pass on in order, so the count of moved messages numbers them. */
+    /** These messages pass on in order, so their count numbers them. */
     private SortedSection<Integer> leaving() {
         DeadLetterBacklog backlog = queue.dequeue().deadLetterBacklog();
         List<DeadLetterBacklog.WaitingDeadLetter> all = backlog.all();
-        long first = Integer.MAX_VALUE + queue.dequeue().removals().getOrDefault(RemovalReason.MOVED, 0L) - all.size();
+        long first = Integer.MAX_VALUE + backlog.added() - all.size();
         Function<Integer, Key> key = index -> new Key(LEAVING_KEY, first + index);
         return new SortedSection<>(IntStream.range(0, all.size()).iterator(), key, index -> {
             DeadLetterBacklog.WaitingDeadLetter each = all.get(index);
             return new Candidate(LEAVING, key.apply(index), () -> new Location(
-                    MessageState.DEFERRED, each.message(), backlog.currentPosition(each), each.sizeBytes(), false, 0),
+                    leavingState(), each.message(), backlog.currentPosition(each), each.sizeBytes(), false, 0),
                     _ -> null);
         });
     }

@@ -67,6 +67,7 @@ public final class Queue implements MessageContainer {
     private final QueuePersistence persistence;
     private final SnapshotRef<@Nullable PublishRateLimit> publishRate =
             new SnapshotRef<@Nullable PublishRateLimit>(null);
+    private final SnapshotRef<Long> routesVersion = new SnapshotRef<>(0L);
     private RateLimiter.Rate configuredRate = RateLimiter.Rate.UNLIMITED;
     private @Nullable QueueLocks lockHolder;
     /** Null until the first {@link MessageScan}. */
@@ -465,6 +466,20 @@ public final class Queue implements MessageContainer {
         parts.dequeue().deadLetterBacklog().afterCongestion(task);
     }
 
+    public void cancelAfterCongestion(Runnable task) {
+        parts.dequeue().deadLetterBacklog().cancelAfterCongestion(task);
+    }
+
+    /** Returns the number of the latest change that may have taken this queue out of a route. Call on any loop. */
+    public long routesVersion() {
+        return routesVersion.get();
+    }
+
+    /** Sets the {@link #routesVersion}. Call on the topology's loop. */
+    public void onRoutesChanged(long version) {
+        routesVersion.publish(version);
+    }
+
     /** Resumes eviction, expiry and dispatch. */
     public void onDeadLettersUnblocked() {
         parts.loop().assertCurrent();
@@ -613,7 +628,12 @@ public final class Queue implements MessageContainer {
     public long purge() {
         parts.loop().assertCurrent();
         parts.redeliveries().requeueAll();
-        return parts.purge(false);
+        long queued = parts.purge(false);
+        int leaving = parts.dequeue().deadLetterBacklog().purge();
+        if (leaving > 0) {
+            parts.loop().atIterationEnd(this::onDeadLettersUnblocked);
+        }
+        return queued + leaving;
     }
 
     /** Deletes the queue, dropping its messages and cancelling its consumers, once its dead letters are safe. */

@@ -88,7 +88,8 @@ public final class QueueGauges implements MessageContainer.Usage {
 
     /** Returns the {@link #deadLetterBacklog} plus the dead letters that wait for their target. */
     public int pendingDeadLetters() {
-        return deadLetterBacklog() + queue.deadLetters().blockedDeadLetters();
+        return deadLetterBacklog() + queue.deadLetters().blockedDeadLetters()
+                + queue.deadLetters().unwrittenDeadLetters();
     }
 
     /** Returns the number of ready messages in memory. */

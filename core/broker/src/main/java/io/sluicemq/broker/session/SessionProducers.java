@@ -15,6 +15,7 @@ import io.sluicemq.api.producer.ProducerCredits;
 import io.sluicemq.api.producer.ProducerOperations;
 import io.sluicemq.api.producer.PublishRefusal;
 import io.sluicemq.api.producer.PublishResult;
+import io.sluicemq.api.producer.UnroutableHandler;
 import io.sluicemq.api.session.Broker.SessionSpec;
 import io.sluicemq.api.topology.AddressOperations;
 import io.sluicemq.api.topology.Ownership;
@@ -29,8 +30,10 @@ import io.sluicemq.broker.eventloop.QueueProxy;
 import io.sluicemq.broker.eventloop.RoutingResult;
 import io.sluicemq.broker.flow.AdmissionController;
 import io.sluicemq.broker.flow.MulticastAccounts;
+import io.sluicemq.broker.flow.NewRoute;
 import io.sluicemq.broker.flow.PublishDeferrer;
 import io.sluicemq.broker.flow.RouteProbe;
+import io.sluicemq.broker.flow.RouteTerms;
 import io.sluicemq.broker.flow.credit.CreditReservation;
 import io.sluicemq.broker.flow.permit.ConnectionPermit;
 import io.sluicemq.broker.flow.publish.SessionFlow;
@@ -63,6 +66,7 @@ public final class SessionProducers
     private final SessionRegistry registry;
     private final Authorizer authorizer;
     private final RouteCache routeCache;
+    private final WaitingRouteFinder routeFinder;
     private final SessionTransactions transactions;
     private final SessionFlow flow;
     private final Set<CreditReservation> credits = new LinkedHashSet<>(0);
@@ -84,6 +88,7 @@ public final class SessionProducers
         this.authorizer = authorizer;
         this.flow = new SessionFlow(this, spec, session, registry.flow());
         this.routeCache = new RouteCache(storage.loop(), registry.router(), budget, flow.turns());
+        this.routeFinder = new WaitingRouteFinder(session, authorizer, routeCache);
         this.transactions =
                 new SessionTransactions(registry.context().tasks(), registry.context().memory(), session.holder(),
                         flow.disk(), flow.alarm()::refreshLater);
@@ -92,6 +97,16 @@ public final class SessionProducers
     @Override
     public SessionFlow flow() {
         return flow;
+    }
+
+    @Override
+    public NewRoute.Finder routeFinder() {
+        return routeFinder;
+    }
+
+    @Override
+    public long latestRoutesVersion() {
+        return routeFinder.latestVersion();
     }
 
     @Override
@@ -191,9 +206,11 @@ public final class SessionProducers
             sendDirectReply(message);
             return PublishResult.DIRECT_REPLY;
         }
+        RouteTerms terms = routeFinder.termsOf(message,
+                producer == null ? UnroutableHandler.REJECT : producer.unroutableHandler());
         PublishResult result = route(message);
         if (result instanceof PendingPublishResult pending) {
-            publishWhenRouted(message, pending, completion, producer);
+            publishWhenRouted(message, terms, pending, completion, producer);
             return result;
         }
         if (!(result instanceof RoutingResult route)) {
@@ -204,19 +221,19 @@ public final class SessionProducers
             reportRoute(message, result);
             return result;
         }
-        publishOn(route, message, completion, producer);
+        publishOn(route, message, terms, completion, producer);
         return result;
     }
 
     private void publishWhenRouted(
-            Message message, PendingPublishResult pending, @Nullable Completion completion,
+            Message message, RouteTerms terms, PendingPublishResult pending, @Nullable Completion completion,
             @Nullable Producer producer) {
         if (completion != null) {
             completion.addPending();
         }
         pending.whenKnown(known -> {
             if (known instanceof RoutingResult route) {
-                publishOn(route, message, completion, producer);
+                publishOn(route, message, terms, completion, producer);
                 if (completion != null) {
                     completion.succeed(storage.loop());
                 }
@@ -227,7 +244,8 @@ public final class SessionProducers
     }
 
     private void publishOn(
-            RoutingResult route, Message message, @Nullable Completion completion, @Nullable Producer producer) {
+            RoutingResult route, Message message, RouteTerms terms, @Nullable Completion completion,
+            @Nullable Producer producer) {
         metrics.counters().increment(Counter.PUBLISHED);
         if (completion != null) {
             completion.trackWith(metrics.confirmMetrics());
@@ -239,7 +257,7 @@ public final class SessionProducers
             message.retainedBy(session.principal().id());
         }
         reportRoute(message, route);
-        flow.publisher().publish(message, route, MulticastAccounts.of(host, message), completion, producer);
+        flow.publisher().publish(message, route, terms, MulticastAccounts.of(host, message), completion, producer);
     }
 
     @Override
@@ -325,12 +343,7 @@ public final class SessionProducers
             // The requester is not on this broker, which is no fault of the replier.
             result = message.exchange().isEmpty() ? RoutingResult.EMPTY : PublishRefusal.NO_EXCHANGE;
         }
-        // A divert's copy must not keep a reply from crossing its link.
-        if ((result.isUnroutable() || result == PublishRefusal.NO_EXCHANGE
-                || !host.rules().diverts().isEmpty() && isReply(message))
-                && host.findRemoteRoute(TemporaryNames.destinationOf(message)) instanceof RoutingResult remote) {
-            result = remote;
-        }
+        result = orRemoteRoute(message, result);
         if (!(result instanceof RoutingResult route)) {
             if (result == PublishResult.REQUEST && (isAdmin() || registry.management() == null)) {
                 return RoutingResult.EMPTY; // an operator's move must not turn stored messages into requests
@@ -355,6 +368,17 @@ public final class SessionProducers
         return flow.publisher().awaitRoute(message, List.of(new SlicedEvaluation(properties, route.selectors())),
                 () -> completeRoute(message, route.forMessage(properties, session.clientId())
                         .plus(host.lateSubscribers(message, route.targets())), usedAlternate));
+    }
+
+    /** Returns the link of a reply whose requester is on another broker, and otherwise the local result. */
+    PublishResult orRemoteRoute(Message message, PublishResult result) {
+        // A divert's copy must not keep a reply from crossing its link.
+        if ((result.isUnroutable() || result == PublishRefusal.NO_EXCHANGE
+                || !host.rules().diverts().isEmpty() && isReply(message))
+                && host.findRemoteRoute(TemporaryNames.destinationOf(message)) instanceof RoutingResult remote) {
+            return remote;
+        }
+        return result;
     }
 
     /** Charges the selectors of a message, or returns false. An operator's request needs the result at once. */

@@ -1,7 +1,5 @@
 package io.sluicemq.broker.transaction;
 
-import static java.util.Objects.requireNonNull;
-
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.Callback;
 import io.sluicemq.api.Completion;
@@ -19,12 +17,14 @@ import io.sluicemq.broker.flow.AdmissionController;
 import io.sluicemq.broker.flow.Condition;
 import io.sluicemq.broker.flow.NetAdmissionRequest;
 import io.sluicemq.broker.flow.PublishDeferrer;
+import io.sluicemq.broker.flow.RouteChanges;
 import io.sluicemq.broker.flow.SessionRateLimits.RateClaim;
 import io.sluicemq.broker.flow.publish.SessionAlarmState;
 import io.sluicemq.broker.flow.publish.SessionFlow;
 import io.sluicemq.broker.flow.publish.SessionLoans;
 import io.sluicemq.broker.flow.publish.SpaceDemand;
 import io.sluicemq.broker.observe.metrics.LoopCounters;
+import io.sluicemq.broker.queue.Queue;
 import io.sluicemq.broker.queue.entry.CommittedMessage;
 import io.sluicemq.broker.queue.entry.QueueEntry;
 import io.sluicemq.broker.resource.capacity.CapacityAccount;
@@ -43,6 +43,8 @@ import java.util.Set;
 import java.util.function.BiPredicate;
 import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
+
+import static java.util.Objects.requireNonNull;
 
 /** Reserves the capacity of one commit in every account, and then in every queue that may reject its messages. */
 @LoopOwned
@@ -70,6 +72,9 @@ final class CommitRequest extends NetAdmissionRequest implements PublishDeferrer
 
     /** The part of its messages that needs no {@link #loan}. */
     private SpaceDemand offset = SpaceDemand.NONE;
+
+    /** The version of the {@link RouteChanges} at which no message had an outdated route. */
+    private long routesVersion;
     /** The accounts of the settled deliveries; empty unless the commit has entered the line behind a predecessor. */
     private Set<CapacityAccount> settledAccounts = Set.of();
 
@@ -188,6 +193,34 @@ final class CommitRequest extends NetAdmissionRequest implements PublishDeferrer
         return all.stream().limit(MAX_REPORTED_MESSAGES).map(PendingPublish::messageOrProbe).toList();
     }
 
+    @Override
+    protected boolean hasOutdatedRoute(RouteChanges changes) {
+        long version = changes.version();
+        boolean outdated = changes.isOutdated(routesVersion, targets())
+                && all.stream().anyMatch(each -> each.hasOutdatedRoute(changes));
+        routesVersion = outdated ? routesVersion : version;
+        return outdated;
+    }
+
+    @Override
+    protected void routeAgain(Runnable done) {
+        buffer.seal();
+        transaction.session().admission().jobs().submit(new CommitRouter(this, () -> {
+            if (isWaiting()) {
+                buffer.regroup();
+                recountExchanges();
+                setTargets(batches.keySet().toArray(QueueProxy[]::new),
+                        exchanges.keySet().toArray(CapacityAccount[]::new));
+                refundLoan();
+                passedAlarms = false;
+                if (transaction.session().admission().deferrer() == null) {
+                    unseal(); // it may now follow a publish that waits for its memory
+                }
+            }
+            done.run();
+        }));
+    }
+
     /** A commit passes the alarms once, because a full policy may then change its messages. */
     @Override
     protected @Nullable BlockedReason blockingAlarm() {
@@ -210,7 +243,7 @@ final class CommitRequest extends NetAdmissionRequest implements PublishDeferrer
         SessionFlow flow = transaction.session().flow();
         RoutingResult route = RoutingResult.of(targets());
         boolean persistent = all.stream().anyMatch(PendingPublish::isJournaled);
-        if (!flow.alarm().appliesTo(route, persistent) || (transaction.session().isAdmin() && repaysItself())) {
+        if (!flow.alarm().appliesTo(route, persistent) || isMove()) {
             return null;
         }
         if (!transaction.session().isAdmin()) {
@@ -226,6 +259,29 @@ final class CommitRequest extends NetAdmissionRequest implements PublishDeferrer
     private boolean repaysItself() {
         long freedBytes = freedSpace().sizeBytes();
         return freedBytes > 0 && addedSpace().sizeBytes() <= freedBytes;
+    }
+
+    /** Whether it is an operator's move to which only a share of the disk could apply. */
+    private boolean isMove() {
+        return transaction.movedFrom() instanceof QueueProxy source && buffer.isMoveFrom(source);
+    }
+
+    /** A move frees its space only once the journal has reclaimed it. */
+    @Override
+    protected @Nullable String blockingGrowth() {
+        return storage.disk().awaitsReclaim(true) && isMove() ? "the journal has no capacity" : null;
+    }
+
+    private void recordMove(QueueProxy source) {
+        for (PendingPublish publish : all) {
+            Queue target = publish.route().targets()[0].queue();
+            if (target.disk().blocks(true)) {
+                int bytes = publish.sizeBytes();
+                boolean journaled = publish.isJournaled();
+                source.run(storage.loop(),
+                        () -> source.home().storage().disk().onMoved(source.queue(), target, bytes, journaled));
+            }
+        }
     }
 
     /** Returns the space of the messages to which an alarm applies. */
@@ -454,6 +510,9 @@ final class CommitRequest extends NetAdmissionRequest implements PublishDeferrer
             } else {
                 if (loan != null) {
                     loan.onAdmitted(offset);
+                }
+                if (transaction.movedFrom() instanceof QueueProxy source) {
+                    recordMove(source);
                 }
                 new CommitTask(this).start();
             }

@@ -7,6 +7,7 @@ import io.sluicemq.api.message.Message;
 import io.sluicemq.api.producer.PendingPublishResult;
 import io.sluicemq.api.producer.Producer;
 import io.sluicemq.api.producer.PublishResult;
+import io.sluicemq.api.producer.UnroutableHandler;
 import io.sluicemq.api.session.BrokerSession.Transaction;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
@@ -15,10 +16,12 @@ import io.sluicemq.broker.eventloop.QueueProxy;
 import io.sluicemq.broker.eventloop.RoutingResult;
 import io.sluicemq.broker.flow.AdmissionController;
 import io.sluicemq.broker.flow.MulticastAccounts;
+import io.sluicemq.broker.flow.RouteTerms;
 import io.sluicemq.broker.flow.RoutingView;
 import io.sluicemq.broker.flow.credit.CreditReservation;
 import io.sluicemq.broker.flow.publish.SessionFlow;
 import io.sluicemq.broker.queue.entry.CommittedMessage;
+import io.sluicemq.broker.queue.entry.QueueEntry;
 import io.sluicemq.broker.queue.entry.UncommittedDeliveries;
 import io.sluicemq.broker.settings.AddressFullPolicy;
 import java.util.ArrayList;
@@ -78,6 +81,7 @@ public final class LocalTransaction implements Transaction {
 
     private @Nullable Runnable onBlocked;
     private @Nullable Producer orderedWith;
+    private @Nullable QueueProxy movedFrom;
 
     /** The policies under which a full address fails the commit instead. */
     private Set<AddressFullPolicy> declined = Set.of();
@@ -151,24 +155,26 @@ public final class LocalTransaction implements Transaction {
             uncommitted.addReply(message);
             return PublishResult.DIRECT_REPLY;
         }
+        RouteTerms terms = session.flow().routeFinder().termsOf(message, UnroutableHandler.REJECT);
         PublishResult found = session.route(message);
         TransactionBuffer buffer = uncommitted;
         if (found instanceof PendingPublishResult pending) {
             routing = pending;
             pending.whenKnown(known -> {
                 routing = routing == pending ? null : routing;
-                add(buffer, message, known);
+                add(buffer, message, terms, known);
             });
         } else {
-            add(buffer, message, found);
+            add(buffer, message, terms, found);
         }
         return found;
     }
 
-    private void add(TransactionBuffer buffer, Message message, PublishResult found) {
+    private void add(TransactionBuffer buffer, Message message, RouteTerms terms, PublishResult found) {
         session.reportRoute(message, found);
         if (found instanceof RoutingResult route && route.size() > 0) {
-            buffer.add(new PendingPublish(message, route, MulticastAccounts.of(session.host(), message)));
+            buffer.add(
+                    new PendingPublish(message, route, MulticastAccounts.of(session.host(), message)).routedOn(terms));
         } else if (found == PublishResult.REQUEST) {
             buffer.addReply(message);
         } else if (found == PendingPublishResult.CANCELLED) {
@@ -216,6 +222,23 @@ public final class LocalTransaction implements Transaction {
     /** Makes the commit fail at a full address that has one of these policies. */
     public void decline(Set<AddressFullPolicy> policies) {
         declined = policies;
+    }
+
+    /**
+     * Makes the commit a move, which waits for no share of the disk, or returns false if it needs more than it frees.
+     *
+     * @param originals one delivery for each message, all of which the caller settles in this transaction
+     */
+    public boolean tryMove(QueueProxy source, List<Delivery> originals) {
+        boolean frees = !originals.isEmpty() && originals.stream()
+                .allMatch(each -> each.origin() instanceof QueueEntry entry && entry.exclusiveBytes() > 0);
+        movedFrom = frees && uncommitted.isMoveFrom(source) ? source : null;
+        return movedFrom != null;
+    }
+
+    @Nullable
+    QueueProxy movedFrom() {
+        return movedFrom;
     }
 
     @Override

@@ -1,7 +1,5 @@
 package io.sluicemq.broker.transaction;
 
-import static java.util.Objects.requireNonNull;
-
 import io.sluicemq.api.admin.Counter;
 import io.sluicemq.api.message.ChunkedBody;
 import io.sluicemq.api.message.DuplicateId;
@@ -17,8 +15,11 @@ import io.sluicemq.broker.eventloop.RecordReference;
 import io.sluicemq.broker.eventloop.RoutingResult;
 import io.sluicemq.broker.flow.AdmissionController;
 import io.sluicemq.broker.flow.MulticastAccounts;
+import io.sluicemq.broker.flow.NewRoute;
 import io.sluicemq.broker.flow.PublishDeferrer;
+import io.sluicemq.broker.flow.RouteChanges;
 import io.sluicemq.broker.flow.RouteProbe;
+import io.sluicemq.broker.flow.RouteTerms;
 import io.sluicemq.broker.flow.RoutingView;
 import io.sluicemq.broker.journal.BrokerJournal;
 import io.sluicemq.broker.journal.CommitRecord;
@@ -33,8 +34,11 @@ import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
+
+import static java.util.Objects.requireNonNull;
 
 /**
  * An uncommitted message and its journal records: a body record for the queues in which it survives a restart and, once
@@ -49,8 +53,11 @@ final class PendingPublish implements CommittedMessage {
     private final String routingKey;
     private boolean deferred;
     private final Metadata metadata;
-    private final int memoryBytes;
-    private final boolean durable;
+    private int memoryBytes;
+    private boolean durable;
+
+    /** Null if its route is fixed. */
+    private @Nullable RouteTerms terms;
     /** The application's duplicate ID, or null. A client library never resends a committed transaction. */
     private final @Nullable DuplicateId duplicateId;
 
@@ -91,6 +98,42 @@ final class PendingPublish implements CommittedMessage {
 
     RoutingResult route() {
         return route;
+    }
+
+    PendingPublish routedOn(RouteTerms value) {
+        terms = value;
+        return this;
+    }
+
+    /** Returns null if the route is fixed. */
+    @Nullable
+    RouteTerms terms() {
+        return terms;
+    }
+
+    boolean hasOutdatedRoute(RouteChanges changes) {
+        return terms != null && changes.isOutdated(terms.version(), route.targets());
+    }
+
+    /** Returns the position of a record that one of its queues retains. Call while it is paged out. */
+    long recordPosition() {
+        return isJournaled() ? bodyPosition : PagedIndex.position(pagedLocation);
+    }
+
+    /** Takes a new route. A record names its queues, so a message that has one can only lose some. */
+    void follow(NewRoute found, LoopStorage storage) {
+        terms = found.terms();
+        exchange = found.accounts();
+        if (hasRecord()) {
+            Set<QueueProxy> kept = Set.of(found.route().targets());
+            removeTargets(target -> !kept.contains(target), storage);
+            return;
+        }
+        found.applyTo(residentMessage());
+        route = found.route();
+        durable = residentMessage().durable();
+        memoryBytes = residentMessage().memoryBytes();
+        tap = isJournaled() ? tap : null;
     }
 
     boolean durable() {
@@ -209,6 +252,7 @@ final class PendingPublish implements CommittedMessage {
                 residentMessage(), residentMessage().sizeBytes(), route, exchange) instanceof RoutingResult other) {
             route = other;
             deferred = true;
+            terms = null; // the deferral queue routes it
             exchange = null;
             return true;
         }

@@ -16,6 +16,8 @@ import io.sluicemq.broker.eventloop.LoopStorage;
 import io.sluicemq.broker.eventloop.LoopTasks;
 import io.sluicemq.broker.eventloop.QueueProxy;
 import io.sluicemq.broker.flow.AdmissionController;
+import io.sluicemq.broker.flow.NewRoute;
+import io.sluicemq.broker.flow.RouteTerms;
 import io.sluicemq.broker.observe.metrics.LoopMetrics;
 import io.sluicemq.broker.resource.memory.LoopMemoryTracker;
 import io.sluicemq.broker.resource.memory.MemoryBudget;
@@ -82,6 +84,7 @@ final class TransactionBuffer {
     private long inputBytes;
     private boolean awaitingJournal;
     private boolean sealed;
+    private boolean routesChanged;
     private @Nullable BrokerError failure;
 
     TransactionBuffer(LocalTransaction.Owner session, LoopTasks tasks, LoopStorage storage, LoopMemoryTracker memory,
@@ -104,7 +107,8 @@ final class TransactionBuffer {
         addToBatches(publish);
         queueEntries += publish.route().size();
         pageableBytes += publish.residentBytes();
-        grow(publish.residentMessage(), publish.residentBytes());
+        grow(publish.residentMessage(),
+                publish.residentBytes() + (publish.terms() instanceof RouteTerms terms ? terms.memoryBytes() : 0));
         pageOutExcess();
         if (failure == null && !session.isAdmin() && isLarge(sizeBytes)
                 && session.transactions().disk().checkUnfinished(sizeBytes) instanceof BrokerError error) {
@@ -119,8 +123,42 @@ final class TransactionBuffer {
         }
     }
 
+    /** Returns whether each message has one target, and may borrow the space there like a dead letter. */
+    boolean isMoveFrom(QueueProxy source) {
+        return !memory.alarms().hasDiskAlarm() && !memory.alarms().blocksAllProducers()
+                && publishes.stream().map(PendingPublish::route)
+                        .allMatch(route -> route.size() == 1 && !route.exceedsMemoryShare()
+                                && storage.disk().admitsMove(source.queue(), route.targets()[0].queue()));
+    }
+
+    /** Gives the message at this index a new route. {@link #regroup} must follow. */
+    void follow(int index, NewRoute found) {
+        PendingPublish publish = publishes.get(index);
+        long bytesBefore = publish.residentBytes();
+        queueEntries += found.route().size() - publish.route().size();
+        publish.follow(found, storage);
+        routesChanged = true;
+        if (index >= nextToPage) {
+            pageableBytes += publish.residentBytes() - bytesBefore;
+            adjustMemory(publish.residentBytes() - bytesBefore, 0);
+        }
+    }
+
+    /** Forgets the messages that have no queue, and fills the live list of each queue's messages again. */
+    void regroup() {
+        if (!routesChanged) {
+            return;
+        }
+        routesChanged = false;
+        nextToPage = (int) publishes.stream().limit(nextToPage).filter(each -> each.route().size() > 0).count();
+        publishes.removeIf(each -> each.route().size() == 0);
+        batches.clear();
+        publishes.forEach(this::addToBatches);
+    }
+
     /** Diverts the messages that must follow deferred ones, and returns the live list of each queue's messages. */
     Map<QueueProxy, List<PendingPublish>> batches(AdmissionController admission) {
+        regroup();
         boolean diverted = false;
         for (PendingPublish publish : publishes) {
             diverted |= publish.divert(admission);
@@ -362,7 +400,7 @@ final class TransactionBuffer {
         return null;
     }
 
-    private static boolean outlivesConsumers(QueueProxy queue) {
+    static boolean outlivesConsumers(QueueProxy queue) {
         QueueSpec spec = queue.spec();
         QueueOptions options = queue.queue().options();
         return !options.exclusive() && !options.deletedWithConnection()

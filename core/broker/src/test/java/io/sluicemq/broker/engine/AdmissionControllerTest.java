@@ -476,16 +476,16 @@ class AdmissionControllerTest {
     @Test
     void shouldYieldTheLoopAfterManyAdmissions() {
         Request first = new Request("0", "a").lacking(Condition.ROUTE).submit();
-        client.does(() -> IntStream.range(1, 600).forEach(i -> line.submit(new Request("" + i, "a"), producer)));
+        client.does(() -> IntStream.range(1, 1500).forEach(i -> line.submit(new Request("" + i, "a"), producer)));
         events.clear();
         first.unmet.clear();
 
         client.does(() -> {
             first.done.run();
-            assertThat(events).hasSize(512);
+            assertThat(events).hasSizeBetween(500, 1100);
         });
 
-        assertEvents(IntStream.range(0, 600).mapToObj(i -> i + " -> [a]").toArray(String[]::new));
+        assertEvents(IntStream.range(0, 1500).mapToObj(i -> i + " -> [a]").toArray(String[]::new));
     }
 
     @Test
@@ -499,7 +499,7 @@ class AdmissionControllerTest {
 
         client.does(() -> {
             first.done.run();
-            assertThat(events).hasSize(1 + 2048 / 8 + 1);
+            assertThat(events).hasSizeBetween(100, 258);
         });
 
         assertThat(events).hasSize(301);

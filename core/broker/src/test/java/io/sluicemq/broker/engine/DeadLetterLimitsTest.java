@@ -88,9 +88,15 @@ class DeadLetterLimitsTest {
 
     // ---- cycles
 
+    /** Another queue keeps the record, so that its dead letter is no move, which would wait for no share. */
+    private void publishShared(String queue, String text) {
+        client.declaresDurable("sibling", Map.of());
+        client.publishes(TestBroker.persistent("", queue, text).hiddenKeys(List.of("sibling")));
+    }
+
     /** Brings the queue to its limit, and returns a delivery whose rejection does not change that. */
-    private Delivery fill(String queue, Limit limit) {
-        publish(queue, "from " + queue);
+    private Delivery fillWithShared(String queue, Limit limit) {
+        publishShared(queue, "from " + queue);
         Delivery delivery = client.gets(queue);
         if (limit != Limit.ADDRESS) {
             publish(queue, "stays");
@@ -112,8 +118,8 @@ class DeadLetterLimitsTest {
                 .toArray(String[]::new));
         declare("a", "", "b", ofA == Limit.LENGTH ? ONE_PLACE : Map.of());
         declare("b", "", "a", ofB == Limit.LENGTH ? ONE_PLACE : Map.of());
-        Delivery fromA = fill("a", ofA);
-        Delivery fromB = fill("b", ofB);
+        Delivery fromA = fillWithShared("a", ofA);
+        Delivery fromB = fillWithShared("b", ofB);
         broker.pauseDisk(); // a sample of the disk would lift the shares
 
         client.does(() -> {
@@ -140,9 +146,9 @@ class DeadLetterLimitsTest {
         client = broker.connect(0);
         declare("a", "", "b", Map.of());
         declare("b", "", "a", Map.of());
-        publish("a", "from a");
-        publish("a", "also from a");
-        publish("b", "from b");
+        publishShared("a", "from a");
+        publishShared("a", "also from a");
+        publishShared("b", "from b");
         List<Delivery> deliveries = List.of(client.gets("a"), client.gets("a"), client.gets("b"));
         TestClient producer = broker.connect(loops - 1);
         RecordingCallback<Void> first = producer.publishesConfirmed(message("", "a", "first"));

@@ -297,6 +297,12 @@ class DeadLetterRoutingTest {
         return broker.queue(queue).gauges().describeDeadLetterWait();
     }
 
+    /** Adds a queue that keeps the message, so that its dead letter is no move. */
+    private Message shared(Message message) {
+        client.declaresDurable("sibling", Map.of());
+        return message.hiddenKeys(List.of("sibling"));
+    }
+
     @ParameterizedTest
     @ValueSource(booleans = {false, true})
     void shouldWaitForATargetAtItsShareUntilThatEndsOrIsUnbound(boolean unbound) {
@@ -325,8 +331,8 @@ class DeadLetterRoutingTest {
     void shouldKeepTheOrderOfHeldDeadLettersThatWaitForAShare() {
         client.declaresDurable("q", RELIABLE);
         client.declaresDurable("dead", Map.of());
-        publishAndReject(persistent("", "q", "1"));
-        publishAndReject(persistent("", "q", "2"));
+        publishAndReject(shared(persistent("", "q", "1")));
+        publishAndReject(shared(persistent("", "q", "2")));
         exceedShare("dead", true);
 
         client.binds("amq.fanout", "dead");
@@ -338,14 +344,16 @@ class DeadLetterRoutingTest {
     }
 
     @ParameterizedTest
-    @CsvSource({"false, 1, false", "false, 1000, true", "true, 1, false", "true, 1000, true"})
-    void shouldWaitForAShareOnlyWithADeadLetterThatGrows(boolean durable, int headerBytes, boolean waits) {
+    @CsvSource({"false, 1, false", "false, 1000, false", "false, 1000, true", "true, 1, false", "true, 1000, false",
+        "true, 1000, true"})
+    void shouldWaitForAShareOnlyWithADeadLetterThatIsNoMove(boolean durable, int headerBytes, boolean waits) {
         client.declaresDurable("q", to("d"));
         client.declaresDurable("d", Map.of());
         exceedShare("d", true);
 
-        client.publishes(message("", "q", "m", durable, 0, Message.NO_TTL).withFormat(new Format(List.of()))
-                .withHeader(new byte[1000]));
+        Message sent = message("", "q", "m", durable, 0, Message.NO_TTL).withFormat(new Format(List.of()))
+                .withHeader(new byte[1000]);
+        client.publishes(waits ? shared(sent) : sent);
         reject("q", new RejectionDetails(null, () -> Map.of("header", new byte[headerBytes]), 10));
 
         assertThat(waitOf("q") != null).isEqualTo(waits);
@@ -356,8 +364,8 @@ class DeadLetterRoutingTest {
     void shouldNotWaitForAQueueThatWaitsForItsSource() {
         client.declaresDurable("q", to("r"));
         client.declaresDurable("r", to("q"));
-        client.publishes(persistent("", "q", "1"));
-        client.publishes(persistent("", "r", "2"));
+        client.publishes(shared(persistent("", "q", "1")));
+        client.publishes(shared(persistent("", "r", "2")));
         exceedShare("q", true);
         exceedShare("r", true);
 
@@ -432,7 +440,7 @@ class DeadLetterRoutingTest {
     @Test
     void shouldWaitInACycleOnceTheReserveOfMemoryIsLow() {
         client.declaresDurable("q", to("q"));
-        client.publishes(persistent("", "q", "m"));
+        client.publishes(shared(persistent("", "q", "m")));
         Delivery delivery = client.gets("q");
         client.does(() -> broker.engine.context(0).memory().adjust((1L << 40) + 1));
         exceedShare("q", true);

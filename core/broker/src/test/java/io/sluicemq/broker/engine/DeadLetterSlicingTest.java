@@ -1,12 +1,11 @@
 package io.sluicemq.broker.engine;
 
-import static org.assertj.core.api.Assertions.assertThat;
-
 import io.sluicemq.api.consumer.Delivery;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.message.MessageFilter;
 import io.sluicemq.api.message.MessageProperties;
 import io.sluicemq.api.topology.TopologyOperations.BindingSpec;
+import io.sluicemq.base.TouchedEntries;
 import io.sluicemq.broker.engine.TestBroker.TestClient;
 import io.sluicemq.broker.routing.BindingFilter;
 import io.sluicemq.broker.routing.matching.SlicedEvaluation;
@@ -19,6 +18,8 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
+import static org.assertj.core.api.Assertions.assertThat;
+
 /** The routing work in one iteration of a loop must stay short, however many queues hold dead letters. */
 class DeadLetterSlicingTest {
 
@@ -28,6 +29,7 @@ class DeadLetterSlicingTest {
         @Override
         public boolean matches(Message message) {
             evaluations.incrementAndGet();
+            TouchedEntries.add(1000); // a millisecond of the simulated clock
             return true;
         }
 

@@ -90,7 +90,8 @@ class DeadLetterWaitTest {
     }
 
     private String waitAfterRejectionAtDiskShare(String target, boolean userLimited) {
-        client.publishes(persistent("", "q", "m"));
+        client.declaresDurable("sibling", Map.of()); // keeps the record, so that the dead letter is no move
+        client.publishes(persistent("", "q", "m").hiddenKeys(List.of("sibling")));
         Delivery delivery = client.gets("q");
         return client.loop.call(() -> {
             broker.queue(target).disk().limit(true, userLimited);

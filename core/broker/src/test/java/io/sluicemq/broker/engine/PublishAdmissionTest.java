@@ -657,7 +657,7 @@ class PublishAdmissionTest {
         send(message("", "q", body));
         long first = producer.chargedBytes();
         IntStream.range(0, 3).forEach(_ -> send(message("", "q", body)));
-        assertThat(producer.chargedBytes() - first).isEqualTo(3 * (168 + 512 / 4));
+        assertThat(producer.chargedBytes() - first).isEqualTo(3 * (176 + 512 / 4));
         assertThat(flow.admission().blockedBytes()).isGreaterThan(64 << 10);
 
         send(message("", "q", body));

@@ -1,17 +1,15 @@
 package io.sluicemq.broker.engine;
 
-import static io.sluicemq.broker.settings.AddressConfigKeys.ADDRESS_FULL_POLICY;
-import static io.sluicemq.broker.settings.AddressConfigKeys.MAX_SIZE_MESSAGES;
-import static java.nio.charset.StandardCharsets.UTF_8;
-import static org.assertj.core.api.Assertions.assertThat;
-
 import io.sluicemq.api.Callback;
 import io.sluicemq.api.consumer.Delivery;
 import io.sluicemq.api.consumer.Delivery.Outcome;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.topology.TopologyOperations.BindingSpec;
 import io.sluicemq.api.topology.TopologyOperations.ExchangeSpec;
+import io.sluicemq.base.Jobs;
+import io.sluicemq.base.TouchedEntries;
 import io.sluicemq.base.WildcardPattern;
+import io.sluicemq.base.resource.Holder;
 import io.sluicemq.broker.engine.TestBroker.RecordingCallback;
 import io.sluicemq.broker.engine.TestBroker.TestClient;
 import io.sluicemq.broker.engine.TestBroker.TestFormat;
@@ -32,6 +30,11 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
+
+import static io.sluicemq.broker.settings.AddressConfigKeys.ADDRESS_FULL_POLICY;
+import static io.sluicemq.broker.settings.AddressConfigKeys.MAX_SIZE_MESSAGES;
+import static java.nio.charset.StandardCharsets.UTF_8;
+import static org.assertj.core.api.Assertions.assertThat;
 
 /** Dead letters that wait for the full exchange "x", whose messages are in other queues than their targets. */
 @Tag("full")
@@ -313,9 +316,11 @@ class SharedExchangeCycleTest {
     private void assertThatTheWaitChangesLater(Consumer<Callback<Void>> change) {
         boolean before = waitsForSlow();
         int loop = broker.queue("work").loop().index();
-        // This exhausts 1,024 slices, which pass only while other work waits.
-        broker.loops.get(loop).run(() -> broker.engine.context(loop).tasks().matching().defer(1L << 30, () -> {}));
-        broker.settle();
+        // Each of these earlier jobs of the virtual host uses up an iteration.
+        Jobs jobs = broker.loops.get(loop).jobs(Holder.virtualHost("/"));
+        for (int i = 0; i < 200; i++) {
+            broker.loops.get(loop).run(() -> jobs.execute(() -> TouchedEntries.add(2500)));
+        }
 
         RecordingCallback<Void> changed = client.asksLater(change);
         for (int i = 0; i < 100; i++) {

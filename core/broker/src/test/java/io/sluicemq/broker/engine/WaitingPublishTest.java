@@ -128,7 +128,7 @@ class WaitingPublishTest {
     void shouldChargeOnlyTheOverheadOfASpooledPublish() {
         fill("q");
         spoolEverything();
-        int entry = 168 + 512;
+        int entry = 176 + 512;
         int first = entry + 1024 + 384 + "q".length() + 24;
 
         send("q", 1 + BODY);

@@ -11,6 +11,7 @@ import io.sluicemq.api.message.Message;
 import io.sluicemq.api.producer.PendingPublishResult;
 import io.sluicemq.api.producer.PublishRefusal;
 import io.sluicemq.api.producer.PublishResult;
+import io.sluicemq.api.producer.UnroutableHandler;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.protocol.amqp010.codec.EncodedStruct;
 import io.sluicemq.protocol.amqp010.codec.MalformedInputException;
@@ -173,6 +174,9 @@ final class IncomingTransfers extends ParkingProducer implements BodyAssembler.L
         TransferCompletion completion =
                 new TransferCompletion(transfer.id(), transfer.fields().number("accept-mode") == 0);
         DtxCommands dtx = session.dtx();
+        unroutableHandler(completion.awaitsOutcome && !transfer.header().delivery().has("discard-unroutable")
+                ? UnroutableHandler.REJECT
+                : UnroutableHandler.CONFIRM);
         PublishResult result = publish(message, completion, dtx.current() == null ? outgoing.transaction() : dtx);
         if (result instanceof PublishRefusal refusal) {
             session.fail(transfer.id(), explain(refusal, message));

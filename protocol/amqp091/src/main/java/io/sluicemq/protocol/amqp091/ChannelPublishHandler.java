@@ -1,7 +1,5 @@
 package io.sluicemq.protocol.amqp091;
 
-import static java.util.Objects.requireNonNull;
-
 import io.netty.buffer.ByteBuf;
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.BrokerError.Kind;
@@ -12,6 +10,7 @@ import io.sluicemq.api.message.Message;
 import io.sluicemq.api.producer.PendingPublishResult;
 import io.sluicemq.api.producer.PublishRefusal;
 import io.sluicemq.api.producer.PublishResult;
+import io.sluicemq.api.producer.UnroutableHandler;
 import io.sluicemq.api.session.ConnectionDetails;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.protocol.amqp091.codec.BasicProperties;
@@ -27,6 +26,8 @@ import io.sluicemq.protocol.common.producer.BodyAssembler;
 import io.sluicemq.protocol.common.producer.StoredBody;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
+
+import static java.util.Objects.requireNonNull;
 
 /** The publishing side of a channel: assembles frames into messages, publishes them, and sends returns and confirms. */
 @LoopOwned
@@ -47,6 +48,7 @@ final class ChannelPublishHandler implements BodyAssembler.Listener {
     private @Nullable PublishMetadata metadata;
     private final BodyAssembler body;
     private final ChannelProducer producer;
+    private final UnroutableHandler returnsMandatory = this::returnBlocked;
     private @Nullable PublisherConfirmTracker confirms;
     private final Runnable flushConfirms = this::flushConfirms;
 
@@ -246,6 +248,7 @@ final class ChannelPublishHandler implements BodyAssembler.Listener {
         SessionTransaction<@Nullable ChannelConsumer> transaction = channel.transaction();
         PublishCompletion completion =
                 confirms == null || transaction != null ? null : new PublishCompletion(this, confirms.nextSequence());
+        producer.unroutableHandler(mandatory ? returnsMandatory : UnroutableHandler.CONFIRM);
         PublishResult result = producer.publish(message, completion, transaction);
         if (result instanceof PendingPublishResult pending) {
             pending.whenKnown(
@@ -293,6 +296,13 @@ final class ChannelPublishHandler implements BodyAssembler.Listener {
         } else {
             writeReturn(message);
         }
+    }
+
+    private boolean returnBlocked(Message message) {
+        if (channel.sendsConfirms()) {
+            writeReturn(message);
+        }
+        return confirms == null || !connection.peer().qpidJms();
     }
 
     /** Returns an unroutable mandatory message to the client (spec, basic.return). */

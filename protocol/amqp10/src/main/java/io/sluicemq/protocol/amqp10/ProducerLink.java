@@ -1,13 +1,12 @@
 package io.sluicemq.protocol.amqp10;
 
-import static java.util.Objects.requireNonNull;
-
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.producer.PendingPublishResult;
 import io.sluicemq.api.producer.Producer;
 import io.sluicemq.api.producer.PublishRefusal;
 import io.sluicemq.api.producer.PublishResult;
+import io.sluicemq.api.producer.UnroutableHandler;
 import io.sluicemq.api.session.BrokerSession;
 import io.sluicemq.api.session.ConnectionDetails;
 import io.sluicemq.api.session.ConnectionMemory;
@@ -53,6 +52,8 @@ import org.apache.qpid.protonj2.types.transport.ReceiverSettleMode;
 import org.apache.qpid.protonj2.types.transport.SenderSettleMode;
 import org.apache.qpid.protonj2.types.transport.Transfer;
 import org.jspecify.annotations.Nullable;
+
+import static java.util.Objects.requireNonNull;
 
 /**
  * A link on which the peer sends messages (part 2, §2.6). Publishes each delivery and reports its outcome.
@@ -519,6 +520,9 @@ sealed class ProducerLink extends TerminusLink permits PeerProducerLink {
                         .scope(to.scope());
         credit.estimate(message.sizeBytes());
         credit.producer().control().beforePublish(message);
+        credit.producer().unroutableHandler(to.unroutable() == PublishDestination.UnroutableOutcome.ACCEPTED
+                ? UnroutableHandler.CONFIRM
+                : UnroutableHandler.REJECT);
         PublishResult reached = transaction == null
                 ? client.producers().publish(message, received, credit.producer())
                 : transaction.publish(message, credit.producer());

@@ -12,7 +12,7 @@ const PAGE_SIZE = 25;
 const PREVIEW_BYTES = 200;
 const DETAIL_BYTES = 200_000;
 const IMPORT_CHARACTERS = 512 * 1024;
-const STATES = ['ready', 'scheduled', 'delayed', 'unacknowledged', 'deferred'];
+const STATES = ['ready', 'scheduled', 'delayed', 'unacknowledged', 'deferred', 'dead-lettering'];
 
 const ACTIONS = {
     retry: {name: 'Retry', done: 'Retried', effect: 'Returns # to the queue that dead-lettered each.'},
@@ -60,7 +60,7 @@ export const messages = definePage({
         return [
             title(['Messages in ', h('a', {class: 'name', href: link('queues', info.vhost, info.name)}, info.name)],
                 h('span', {class: 'muted'}, [[info.messages_ready, 'ready'], [info.messages_unacknowledged, 'unacknowledged'],
-                    [info.messages_delayed, 'scheduled or delayed'], [info.messages_deferred, 'deferred']]
+                    [info.messages_delayed, 'scheduled or delayed'], [info.messages_deferred, 'deferred'], [info.messages_dlx, 'dead-lettering']]
                     .filter(([count], i) => i === 0 || Number(count) > 0).map(([count, state]) => f.count(count) + ' ' + state).join(' · '))),
             !found ? readOnlyHint() : [
                 info.paused && h('p', {class: 'banner warn', key: 'paused'}, 'The queue is paused, so its consumers receive nothing. ',

@@ -263,6 +263,15 @@ final class HistoryRecorder implements PublishObserver {
         }
     }
 
+    @Override
+    public void onRoutedAgain(@Nullable HistoryId id, QueueProxy[] before, QueueProxy[] after) {
+        if (id != null) {
+            Set<QueueProxy> kept = Set.of(after);
+            Stream.of(before).filter(each -> !kept.contains(each))
+                    .forEach(each -> recordDiscard(id, each.queue().name(), "its route changed while it was blocked"));
+        }
+    }
+
     // ---- contents
 
     /** Each large body needs memory for its chunks' positions, with which a history must not raise the memory alarm. */

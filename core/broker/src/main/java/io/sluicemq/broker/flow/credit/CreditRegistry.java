@@ -79,7 +79,9 @@ public final class CreditRegistry {
     public void routesChanged(RoutingView host) {
         for (CreditReservation credit : all.toArray(NONE)) {
             if (credit.host() == host) {
-                credit.refreshPlan();
+                if (credit.onRoutesChanged() && awaitingResources.remove(credit)) {
+                    credit.tryAcquire();
+                }
             }
         }
     }

@@ -11,6 +11,7 @@ import io.sluicemq.broker.eventloop.QueueProxy;
 import io.sluicemq.broker.eventloop.RoutingResult;
 import io.sluicemq.broker.flow.AdmissionController;
 import io.sluicemq.broker.flow.MulticastAccounts;
+import io.sluicemq.broker.flow.RouteChanges;
 import io.sluicemq.broker.flow.RouteProbe;
 import io.sluicemq.broker.flow.RoutingView;
 import io.sluicemq.broker.flow.SessionRateLimits.RateClaim;
@@ -118,6 +119,7 @@ public final class CreditReservation implements ProducerCredits {
     private long blockedSinceNanos;
     /** The route of the latest message, which may depend on its headers or subject. */
     private RoutingResult latestRoute = RoutingResult.EMPTY;
+    private long routesVersion;
     private boolean closed;
 
     public CreditReservation(
@@ -130,6 +132,7 @@ public final class CreditReservation implements ProducerCredits {
         this.producer = producer;
         this.listener = listener;
         this.probe = RouteProbe.of(exchange, routingKey);
+        this.routesVersion = session.host().routeChanges().version();
         registry.opened(this);
     }
 
@@ -435,6 +438,18 @@ public final class CreditReservation implements ProducerCredits {
                 submitRequest(requestedNanos);
             }
         }
+    }
+
+    /** Follows the current routes, and returns whether an alarm may have ceased to apply to them. */
+    boolean onRoutesChanged() {
+        RouteChanges changes = host().routeChanges();
+        long before = routesVersion;
+        routesVersion = changes.version();
+        refreshPlan();
+        if (changes.isOutdated(before, latestRoute.targets())) {
+            latestRoute = plan.route();
+        }
+        return routesVersion != before;
     }
 
     // ---- acquiring credit

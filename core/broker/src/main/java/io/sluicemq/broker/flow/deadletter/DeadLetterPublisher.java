@@ -7,6 +7,7 @@ import io.sluicemq.api.message.Message;
 import io.sluicemq.api.message.RejectionDetails;
 import io.sluicemq.api.message.RemovalReason;
 import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
+import io.sluicemq.base.Job;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.broker.eventloop.LoopQueues;
 import io.sluicemq.broker.eventloop.LoopStorage;
@@ -17,7 +18,6 @@ import io.sluicemq.broker.flow.AdmissionController;
 import io.sluicemq.broker.flow.AdmissionRequest;
 import io.sluicemq.broker.flow.RoutingView;
 import io.sluicemq.broker.journal.BrokerJournal;
-import io.sluicemq.broker.observe.metrics.FailureLog;
 import io.sluicemq.broker.observe.metrics.LoopMetrics;
 import io.sluicemq.broker.queue.Queue;
 import io.sluicemq.broker.queue.context.DeadLetterSink;
@@ -25,12 +25,16 @@ import io.sluicemq.broker.resource.capacity.CapacityAccount;
 import io.sluicemq.broker.resource.container.DeadLetterWait;
 import io.sluicemq.broker.resource.container.DeadLetterWait.Cause;
 import io.sluicemq.broker.resource.memory.LoopMemoryTracker;
+import io.sluicemq.broker.settings.AddressSettings;
+import io.sluicemq.broker.settings.options.QueueOptions;
 import java.util.ArrayDeque;
+import java.util.ArrayList;
 import java.util.IdentityHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.function.BiPredicate;
 import java.util.function.IntConsumer;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -49,30 +53,66 @@ public final class DeadLetterPublisher {
     private static final ConnectionIdentity DELAYED_EXCHANGE = ConnectionIdentity.named("the delayed exchange");
 
     /** An admitted message waiting for journal capacity. */
-    private record PendingJournalWrite(DeadLetterRequest request, RoutingResult route, int chargedBytes) {}
+    private record PendingJournalWrite(RerouteRequest request, RoutingResult route, int chargedBytes) {}
 
     private final RoutingView host;
     private final LoopStorage storage;
     private final LoopQueues queues;
     private final LoopMemoryTracker memory;
     private final LoopMetrics metrics;
-    private final SharedBodies bodies;
+
     private final DeadLetterRouter router;
     private final ArrayDeque<PendingJournalWrite> pendingWrites = new ArrayDeque<>();
     private final AdmissionController admission;
-    private final GrowthAdmission growth;
-    private final DeadLetterRequest.Context context;
+
+    private final RerouteRequest.Context context;
     /** Has an entry while a queue has blocked or uncharged messages. */
     private final Map<Queue, SourceQueueState> byQueue = new IdentityHashMap<>(0);
     private final Map<Queue, Long> blockedBytes = new IdentityHashMap<>(0);
+
+    /** The number of each queue's {@link #pendingWrites}. */
+    private final Map<Queue, Integer> unwritten = new IdentityHashMap<>(0);
     private boolean sending;
 
-    private static final class SourceQueueState {
+    private final class SourceQueueState implements RouteRetries.Retry {
+        private final Queue queue;
+
         private int blockedCount;
+        private int growthWaits;
+
+        /** Whether a request waits without its message. */
+        private boolean returned;
+
+        /** The state of the routes and of the queue with which its requests were last compared. */
+        private long checkedChanges = -1;
+        private AddressSettings checkedSettings = host.settings();
+        private @Nullable QueueOptions checkedOptions;
+
         /** Messages uncharged to admit others. */
         private int replaced;
         /** The exchange or virtual host account that last blocked one of them, or null. */
         private @Nullable CapacityAccount aggregate;
+
+        SourceQueueState(Queue queue) {
+            this.queue = queue;
+        }
+
+        /** Other changes must not restart the waits, or clients that often change their bindings would starve them. */
+        @Override
+        public void routeAgain() {
+            long changes = host.routeChanges().begun();
+            boolean changed = changes != checkedChanges || !queue.options().equals(checkedOptions);
+            boolean topicsChanged = queue.options().deadLettersByTopic() && checkedSettings != host.settings();
+            checkedSettings = host.settings();
+            checkedChanges = changes;
+            checkedOptions = queue.options();
+            if ((changed && requestsOf(queue).anyMatch(RerouteRequest::isOutdated))
+                    || topicsChanged) {
+                withdraw(queue).forEach(router::reroute);
+            } else if (growthWaits > 0) {
+                admission.retryBlocked(); // a target may have been deleted
+            }
+        }
     }
 
     /** @param routeWatchers counts the queues that start (1) or cease (-1) to need {@link #retryHeld} */
@@ -81,7 +121,7 @@ public final class DeadLetterPublisher {
             LoopMetrics metrics, IntConsumer routeWatchers,
             BiPredicate<QueueSpec, String> createOnDemand,
             OverdueQueues overdueQueues) {
-        this.bodies = new SharedBodies(storage, memory);
+
         this.host = host;
         this.storage = storage;
         this.queues = queues;
@@ -90,12 +130,10 @@ public final class DeadLetterPublisher {
         this.admission = new AdmissionController(
                 host, storage.loop(), metrics.counters(), memory, metrics.blockedNanos(),
                 ConnectionIdentity.named("virtual host '" + host.name() + "'"), true);
-        RouteRetries retries = new RouteRetries(tasks.matching());
-        this.growth = new GrowthAdmission(host, storage, memory, admission, this::awaitsJournal, routeWatchers, retries,
-                this::resume);
-        this.router = new DeadLetterRouter(host, tasks, memory, metrics, routeWatchers, createOnDemand, growth,
-                new DueMessages(host, growth, overdueQueues), retries, this);
-        this.context = new DeadLetterRequest.Context(host, storage, memory, metrics, admission, router, this);
+        this.router = new DeadLetterRouter(host, tasks, memory, metrics, routeWatchers, createOnDemand,
+                new DueMessages(host, storage.disk(), overdueQueues), this);
+        this.context = new RerouteRequest.Context(host, storage, memory, metrics, admission, admission::retryBlocked,
+                router, this, new SharedBodies(storage, memory));
     }
 
     public DeadLetterSink sinkFor(Queue queue) {
@@ -112,7 +150,7 @@ public final class DeadLetterPublisher {
 
             @Override
             public boolean isReady() {
-                return !isPaused() && router.heldCount(queue) < HeldDeadLetters.MAX_MESSAGES;
+                return !isPaused() && heldCount(queue) < HeldDeadLetters.MAX_MESSAGES;
             }
 
             @Override
@@ -122,17 +160,22 @@ public final class DeadLetterPublisher {
 
             @Override
             public boolean hasBlockedDeadLetters() {
-                return !pendingWrites.isEmpty() || !admission.blockedRequests(queue).isEmpty();
+                return !pendingWrites.isEmpty() || countInLine(queue) > 0;
             }
 
             @Override
             public int blockedDeadLetters() {
-                return router.heldCount(queue) + (admission.isIdle() ? 0 : admission.blockedRequests(queue).size());
+                return heldCount(queue) + countInLine(queue);
+            }
+
+            @Override
+            public int unwrittenDeadLetters() {
+                return unwritten.getOrDefault(queue, 0);
             }
 
             @Override
             public @Nullable String heldCause() {
-                return router.heldCause(queue) instanceof String cause
+                return router.heldBy(queue) instanceof HeldDeadLetters held && held.cause() instanceof String cause
                         ? cause
                         : queue.alarm().waits().stream().filter(each -> each.cause() == Cause.LENGTH_LIMIT).findFirst()
                                 .map(DeadLetterWait::describeTarget).orElse(null);
@@ -140,13 +183,29 @@ public final class DeadLetterPublisher {
 
             @Override
             public List<Message> blockedMessages() {
-                return admission.blockedRequests(queue).stream()
-                        .map(each -> ((DeadLetterRequest) each).original()).toList();
+                Stream<RerouteRequest> admitted = pendingWrites.stream().map(PendingJournalWrite::request);
+                Stream<SourceMessage> submitted =
+                        Stream.concat(admitted, requestsOf(queue)).filter(RerouteRequest::hasMessage)
+                                .map(RerouteRequest::source).filter(each -> each.queue() == queue);
+                return Stream
+                        .concat(submitted, Stream.ofNullable(router.heldBy(queue)).flatMap(each -> each.all().stream()))
+                        .map(SourceMessage::message).toList();
+            }
+
+            @Override
+            public int purge() {
+                List<SourceMessage> all = withdraw(queue);
+                if (router.heldBy(queue) instanceof HeldDeadLetters held) {
+                    all.addAll(held.removeAll());
+                }
+                all.forEach(each -> drop(each));
+                return all.size();
             }
 
             @Override
             public long blockedDeadLetterBytes() {
-                return router.heldBytes(queue) + blockedBytes.getOrDefault(queue, 0L);
+                return (router.heldBy(queue) instanceof HeldDeadLetters held ? held.blockedBytes() : 0)
+                        + blockedBytes.getOrDefault(queue, 0L);
             }
 
             @Override
@@ -160,6 +219,9 @@ public final class DeadLetterPublisher {
         source.message().retainBody(); // the source may be uncharged before the target has the message
         sending = true;
         try {
+            if (byQueue.get(source.queue()) instanceof SourceQueueState earlier) {
+                earlier.routeAgain(); // the message must not overtake them by a new route
+            }
             boolean taken = router.add(source);
             if (!taken) {
                 source.message().releaseBody();
@@ -170,8 +232,46 @@ public final class DeadLetterPublisher {
         }
     }
 
-    private void resume(Queue queue) {
-        router.resume(queue);
+    private int heldCount(Queue queue) {
+        return router.heldBy(queue) instanceof HeldDeadLetters held ? held.size() : 0;
+    }
+
+    private int countInLine(Queue queue) {
+        return admission.isIdle() ? 0 : admission.blockedRequests(queue).size() - (hasReturned(queue) ? 1 : 0);
+    }
+
+    private Stream<RerouteRequest> requestsOf(Queue queue) {
+        return admission.blockedRequests(queue).stream().map(RerouteRequest.class::cast);
+    }
+
+    /** Ends the queue's requests that have reserved nothing, and returns their messages in order. */
+    List<SourceMessage> withdraw(Queue queue) {
+        List<SourceMessage> messages = new ArrayList<>();
+        admission.withdraw(queue).stream().sorted(AdmissionRequest.SUBMISSION_ORDER).map(RerouteRequest.class::cast)
+                .forEach(request -> {
+                    if (request.hasMessage()) {
+                        messages.add(request.abandon());
+                    } else {
+                        request.end();
+                    }
+                });
+        return messages;
+    }
+
+    /** Returns whether a request waits for a message that is back in the queue. */
+    boolean hasReturned(Queue queue) {
+        return byQueue.get(queue) instanceof SourceQueueState state && state.returned;
+    }
+
+    boolean awaitsGrowth(Queue queue) {
+        return byQueue.get(queue) instanceof SourceQueueState state && state.growthWaits > 0;
+    }
+
+    void addGrowthWaits(Queue queue, int delta) {
+        state(queue).growthWaits += delta;
+        if (!awaitsGrowth(queue)) {
+            admission.jobs().execute(() -> router.resume(queue));
+        }
     }
 
     /** Retries the held dead letters after a change of routes or address settings. */
@@ -192,11 +292,14 @@ public final class DeadLetterPublisher {
     private long uncharge(Queue queue, CapacityAccount full, long bytes) {
         long freed = 0;
         for (AdmissionRequest each : admission.blockedRequests(queue)) {
-            boolean exceeds = ((DeadLetterRequest) each).isExcessIn(full);
+            if (!((RerouteRequest) each).hasMessage()) {
+                continue;
+            }
+            boolean exceeds = ((RerouteRequest) each).isExcessIn(full);
             if (!exceeds && (freed >= bytes || isUnchargeLimitReached(queue))) {
                 break;
             }
-            freed += ((DeadLetterRequest) each).uncharge(!exceeds);
+            freed += ((RerouteRequest) each).uncharge(!exceeds);
         }
         return freed;
     }
@@ -211,19 +314,32 @@ public final class DeadLetterPublisher {
         state(queue).replaced += forAnother ? 1 : 0;
     }
 
-    void onBlocked(Queue queue) {
-        state(queue).blockedCount++;
+    void onBlocked(Queue queue, RerouteRequest request) {
+        SourceQueueState state = state(queue);
+        state.blockedCount++;
+        state.returned |= !request.hasMessage();
+        router.watchRoutes(state); // first, so that it misses no change
+        retryIfOutdated(queue, request);
+    }
+
+    void retryIfOutdated(Queue queue, RerouteRequest request) {
+        if (request.isOutdated()) {
+            state(queue).checkedChanges = -1;
+            router.retry(state(queue));
+        }
     }
 
     /** The end of a request may allow the next blocked one to be uncharged. */
-    void onEnded(Queue queue, boolean wasBlocked, boolean replaced) {
+    void onEnded(Queue queue, RerouteRequest request, boolean wasBlocked, boolean replaced) {
         SourceQueueState others = byQueue.get(queue);
         if (others == null) {
             return;
         }
         others.blockedCount -= wasBlocked ? 1 : 0;
         others.replaced -= replaced ? 1 : 0;
+        others.returned &= request.hasMessage();
         if (others.blockedCount == 0) {
+            router.unwatchRoutes(others);
             byQueue.remove(queue);
         } else if (others.aggregate != null) {
             uncharge(queue, others.aggregate, Long.MAX_VALUE);
@@ -247,7 +363,7 @@ public final class DeadLetterPublisher {
     }
 
     private SourceQueueState state(Queue queue) {
-        return byQueue.computeIfAbsent(queue, q -> new SourceQueueState());
+        return byQueue.computeIfAbsent(queue, SourceQueueState::new);
     }
 
     public boolean awaitsJournal() {
@@ -259,10 +375,11 @@ public final class DeadLetterPublisher {
         return !pendingWrites.isEmpty() && (journaled || blockedBytes.containsKey(source));
     }
 
-    void awaitJournal(DeadLetterRequest request, RoutingResult route) {
+    void awaitJournal(RerouteRequest request, RoutingResult route) {
         // A fan-out has charged the message already.
         int chargedBytes = request.message().isFannedOut() ? 0 : request.message().memoryBytes();
         pendingWrites.add(new PendingJournalWrite(request, route, chargedBytes));
+        unwritten.merge(request.source().queue(), 1, Integer::sum);
         memory.charge(chargedBytes);
     }
 
@@ -276,38 +393,28 @@ public final class DeadLetterPublisher {
                 return;
             }
             pendingWrites.poll();
+            unwritten.computeIfPresent(next.request().source().queue(), (_, count) -> count == 1 ? null : count - 1);
             memory.release(next.chargedBytes());
         }
-        growth.onJournalCapacity();
-        for (Queue queue : queues.all().toArray(Queue[]::new)) {
-            queue.onDeadLettersUnblocked();
-        }
+        admission.retryBlocked();
+        admission.jobs().run(Job.forEach(List.copyOf(queues.all()), Queue::onDeadLettersUnblocked, () -> {}));
     }
 
-    /** @param promised the targets that have promised capacity under their length limit; null for at most once */
-    void submit(SourceMessage source, Message deadLetter, List<QueueProxy> targets,
-            @Nullable List<QueueProxy> promised) {
-        recordDeadLetter(source, deadLetter, targets);
-        Message stored = bodies.share(source, deadLetter, targets);
-        QueueProxy[] queues = targets.toArray(QueueProxy[]::new);
-        DueGrowth due =
-                source.queue().kind().disposal().isDelayed() ? new DueGrowth(host, source, stored, queues) : null;
-        admission.submit(new DeadLetterRequest(context, source, stored, queues, promised, due), source.queue());
+    /** Returns false if the source must keep the message until it is resumed. */
+    boolean submit(Reroute reroute, List<QueueProxy> targets) {
+        QueueProxy[] route = targets.toArray(QueueProxy[]::new);
+        RerouteRequest request =
+                new RerouteRequest(context, reroute, route, reroute.kind().sharedGrowth(reroute, route));
+        admission.submit(request, reroute.queue());
+        return request.hasMessage();
     }
 
-    void recordDeadLetter(SourceMessage source, Message deadLetter, List<QueueProxy> targets) {
-        if (!source.queue().kind().disposal().passesOn()) {
-            FailureLog log = source.queue().failures();
-            log.onDeadLettered(deadLetter.deaths().getFirst());
-            for (int i = 0; i < Math.min(targets.size(), FailureLog.MAX_EDGES); i++) {
-                log.onTarget(targets.get(i).queue().name(), source.reason());
-            }
-            if (targets.isEmpty()) {
-                log.onUnroutable(deadLetter.exchange(), deadLetter.routingKey(), true);
-            }
+    /** Records the final route of a message. */
+    void record(SourceMessage source, SourceKind kind, Message copy, QueueProxy... targets) {
+        if (kind.isFailure()) {
+            source.queue().failures().onDeadLettered(copy.deaths().getFirst());
         }
-        host.observer(storage.loop()).onDeadLettered(
-                source.queue(), source.message().historyId(), deadLetter, targets.toArray(QueueProxy[]::new));
+        host.observer(storage.loop()).onDeadLettered(source.queue(), source.message().historyId(), copy, targets);
     }
 
     void drop(SourceMessage source) {

@@ -1,7 +1,5 @@
 package io.sluicemq.broker.flow.deadletter;
 
-import static java.util.Objects.requireNonNull;
-
 import io.sluicemq.api.message.ArrivalAddresses;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.message.MessageProperties;
@@ -13,6 +11,7 @@ import io.sluicemq.broker.eventloop.RoutingResult;
 import io.sluicemq.broker.flow.MulticastAccounts;
 import io.sluicemq.broker.flow.RoutingView;
 import io.sluicemq.broker.queue.Queue;
+import io.sluicemq.broker.resource.disk.LoopDiskTracker;
 import io.sluicemq.broker.routing.DelayedExchange;
 import io.sluicemq.broker.routing.RoutingTable;
 import java.util.ArrayList;
@@ -22,10 +21,12 @@ import java.util.Map;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
+import static java.util.Objects.requireNonNull;
+
 /**
  * Prepares the messages that leave the queues of a {@link DelayedExchange}. Those queues are all on one loop.
  */
-record DueMessages(RoutingView host, GrowthAdmission growth,
+record DueMessages(RoutingView host, LoopDiskTracker disk,
         OverdueQueues overdueQueues) {
 
     private static final long MIN_RETRY_MILLIS = 60_000;
@@ -160,7 +161,8 @@ record DueMessages(RoutingView host, GrowthAdmission growth,
         if (target.queue() == source.queue()) {
             return false;
         }
-        return requireNonNull(source.full()).contains(target) || growth.isObstructed(target.queue())
+        return requireNonNull(source.full()).contains(target)
+                || NetGrowth.COPIES.obstacleIn(target.queue(), source.queue(), true, disk) != null
                 || hasMessages(DelayedExchange.overdueQueueName(delayQueueOf(source), target.queue().name()));
     }
 

@@ -1,6 +1,5 @@
 package io.sluicemq.broker.flow.deadletter;
 
-import io.sluicemq.api.message.Message;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.broker.eventloop.LoopTasks;
 import io.sluicemq.broker.eventloop.QueueProxy;
@@ -11,12 +10,12 @@ import io.sluicemq.broker.routing.RoutingTable;
 import io.sluicemq.broker.routing.matching.SlicedEvaluation;
 import java.util.ArrayDeque;
 import java.util.List;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * One queue's dead letters that cannot be submitted for admission yet. An undeliverable one is retried when the routes
- * or address settings change. One whose target is at its length limit delays those behind it until the target reports
- * capacity. They are stored messages that still count against their queue, and no part of a line (decision 0505).
+ * One queue's dead letters that have no route yet. An undeliverable one is retried when the routes or address settings
+ * change. They are stored messages that still count against their queue, and no part of a line (decision 0505).
  */
 @LoopOwned
 final class HeldDeadLetters implements RouteRetries.Retry {
@@ -30,7 +29,7 @@ final class HeldDeadLetters implements RouteRetries.Retry {
     private final LoopMemoryTracker memory;
     private final DeadLetterRouter router;
     private final RouteRetries retries;
-    private final LengthPromises promises;
+
     private final ArrayDeque<SourceMessage> undeliverable = new ArrayDeque<>();
     private final ArrayDeque<SourceMessage> waiting = new ArrayDeque<>();
     /** The table with which the undeliverable messages were routed; null to force a retry. */
@@ -39,8 +38,8 @@ final class HeldDeadLetters implements RouteRetries.Retry {
     private long bytes;
     /** Why the latest dead letter was held. */
     private @Nullable String cause;
-    /** The evaluations and requests for promises that the first message waits for. */
-    private int pendingSteps;
+    /** Null unless the first message waits for its selectors. */
+    private @Nullable SlicedEvaluation evaluation;
     private boolean draining;
     private boolean closed;
 
@@ -54,7 +53,7 @@ final class HeldDeadLetters implements RouteRetries.Retry {
         this.memory = memory;
         this.router = router;
         this.retries = retries;
-        this.promises = new LengthPromises(queue, this::drain);
+
     }
 
     int size() {
@@ -65,10 +64,10 @@ final class HeldDeadLetters implements RouteRetries.Retry {
         return bytes;
     }
 
-    /** Returns null unless a dead letter waits for a route or for a length limit. */
+    /** Returns null unless a dead letter waits for a route. */
     @Nullable
     String cause() {
-        return promises.isWaiting() || !undeliverable.isEmpty() ? cause : null;
+        return !undeliverable.isEmpty() ? cause : null;
     }
 
     void onHeld(String latest) {
@@ -118,7 +117,7 @@ final class HeldDeadLetters implements RouteRetries.Retry {
         draining = true;
         int before = size();
         try {
-            while (pendingSteps == 0 && !router.isPaused(queue) && hasNext()) {
+            while (evaluation == null && !router.isPaused(queue) && hasNext()) {
                 router.publish(charge(waiting.removeFirst(), -1));
             }
         } finally {
@@ -137,40 +136,54 @@ final class HeldDeadLetters implements RouteRetries.Retry {
     private boolean hasNext() {
         if (table != host.table()) {
             table = host.table();
-            promises.endWait();
+
             undeliverable.reversed().forEach(waiting::addFirst);
             undeliverable.clear();
         }
-        return !promises.isWaiting() && !waiting.isEmpty();
+        return !waiting.isEmpty();
     }
 
     /** Runs {@code submit} after the selectors of the targets have been evaluated. Later dead letters wait. */
-    void evaluate(SourceMessage source, SlicedEvaluation evaluation, Runnable submit) {
-        waiting.addFirst(charge(source, 1));
-        pendingSteps++;
-        evaluation.start(queue.jobs(), () -> submitFirst(submit));
-    }
-
-    private void submitFirst(Runnable submit) {
-        charge(waiting.removeFirst(), -1);
-        submit.run();
-        tasks.loop().atIterationEnd(queue::onDeadLettersUnblocked);
-        pendingSteps--;
-        drain();
-    }
-
-    /** Runs {@code submit} if all targets promise capacity; otherwise publishes the source again when they may. */
-    void promise(SourceMessage source, Message message, List<QueueProxy> targets, Runnable submit) {
-        waiting.addFirst(charge(source, 1));
-        pendingSteps++;
-        promises.request(message, targets, !source.bypassesFullTargets(), () -> submitFirst(submit), full -> {
-            if (source.bypassesFullTargets()) {
-                waiting.addFirst(waiting.removeFirst().withFull(full));
-            } else {
-                onHeld("queue '" + full.queue().name() + "' is at its length limit");
-            }
-            pendingSteps--;
+    void evaluate(SourceMessage source, SlicedEvaluation selectors, Runnable submit) {
+        putBack(source);
+        evaluation = selectors;
+        router.evaluate(selectors, () -> {
+            charge(waiting.removeFirst(), -1);
+            draining = true;
+            submit.run();
+            draining = false;
+            evaluation = null;
+            tasks.loop().atIterationEnd(queue::onDeadLettersUnblocked);
             drain();
         });
     }
+
+    /** Takes back a message from the line, which the one that is being evaluated must not overtake. */
+    void takeBack(SourceMessage source) {
+        cancelEvaluation();
+        addUndeliverable(source);
+        scheduleRetry();
+    }
+
+    private void cancelEvaluation() {
+        if (evaluation != null) {
+            evaluation.cancel();
+            evaluation = null;
+        }
+    }
+
+    List<SourceMessage> all() {
+        return Stream.concat(undeliverable.stream(), waiting.stream()).toList();
+    }
+
+    List<SourceMessage> removeAll() {
+        List<SourceMessage> all = all();
+        cancelEvaluation();
+        undeliverable.clear();
+        waiting.clear();
+        all.forEach(each -> charge(each, -1));
+        drain();
+        return all;
+    }
+
 }

@@ -1,13 +1,13 @@
 package io.sluicemq.broker.flow.deadletter;
 
+import io.sluicemq.base.Jobs;
 import io.sluicemq.base.LoopOwned;
-import io.sluicemq.base.WorkScheduler;
 import java.util.LinkedHashSet;
 import java.util.SequencedSet;
 
 /**
  * Routes waiting dead letters again in slices, because one change of the routes can concern every queue. The retries of a
- * virtual host have one turn in the scheduler at a time, so they compete for the loop as one client.
+ * virtual host are one job, so they compete for the loop as one client.
  *
  * <p>A wait cancels its retry when it ends, so the limits of the waits also bound the pending retries.
  */
@@ -20,18 +20,21 @@ final class RouteRetries {
         void routeAgain();
     }
 
-    private final WorkScheduler scheduler;
+    private final Jobs jobs;
     private final SequencedSet<Retry> pending = new LinkedHashSet<>(0);
-    private boolean turnRequested;
+    private boolean running;
 
-    RouteRetries(WorkScheduler scheduler) {
-        this.scheduler = scheduler;
+    RouteRetries(Jobs jobs) {
+        this.jobs = jobs;
     }
 
     /** Runs the retry in a later task. One that is pending keeps its position, so frequent changes starve none. */
     void schedule(Retry retry) {
         pending.add(retry);
-        requestTurn();
+        if (!running) {
+            running = true;
+            jobs.submit(this::step);
+        }
     }
 
     /** Does nothing unless the retry is pending. */
@@ -39,19 +42,11 @@ final class RouteRetries {
         pending.remove(retry);
     }
 
-    private void requestTurn() {
-        if (!turnRequested && !pending.isEmpty()) {
-            turnRequested = true;
-            scheduler.defer(DeadLetterRouter.BASE_COST, this::runTurn);
-        }
-    }
-
-    private void runTurn() {
-        turnRequested = false;
+    private boolean step() {
         if (!pending.isEmpty()) {
-            Retry next = pending.removeFirst();
-            requestTurn();
-            next.routeAgain();
+            pending.removeFirst().routeAgain();
         }
+        running = !pending.isEmpty();
+        return running;
     }
 }

@@ -14,6 +14,7 @@ import io.sluicemq.broker.eventloop.RoutingResult;
 import io.sluicemq.broker.flow.AdmissionController;
 import io.sluicemq.broker.flow.MulticastAccounts;
 import io.sluicemq.broker.flow.PublishDeferrer;
+import io.sluicemq.broker.flow.RouteTerms;
 import io.sluicemq.broker.flow.credit.CreditReservation;
 import io.sluicemq.broker.flow.duplicate.DuplicateDetector;
 import io.sluicemq.broker.observe.metrics.LoopCounters;
@@ -61,25 +62,25 @@ public final class PublishHandler {
      * @param completion null if the publish needs no confirm
      * @param producer null if there is no client to slow down
      */
-    public void publish(Message message, RoutingResult route, @Nullable MulticastAccounts multicast,
+    public void publish(Message message, RoutingResult route, RouteTerms terms, @Nullable MulticastAccounts multicast,
             @Nullable Completion completion, @Nullable Producer producer) {
         if (producer != null && refusalOf(message, route, multicast, producer) instanceof BrokerError error) {
             PublishWriter.beginStep(completion);
             onRejected(message.historyId(), completion, producer, error);
         } else {
-            admit(message, route, multicast, completion, producer, creditOf(producer), producer != null);
+            admit(message, route, multicast, completion, producer, creditOf(producer), terms);
         }
     }
 
-    /** Admits the publish of a link, which waits in memory if it is blocked. */
+    /** Admits the publish of a link, which waits in memory and keeps its route if it is blocked. */
     public void publishFromLink(Message message, RoutingResult route, @Nullable MulticastAccounts multicast,
             Completion completion, Producer producer, boolean onCredit) {
-        admit(message, route, multicast, completion, producer, onCredit ? creditOf(producer) : null, false);
+        admit(message, route, multicast, completion, producer, onCredit ? creditOf(producer) : null, null);
     }
 
     private void admit(Message message, RoutingResult route, @Nullable MulticastAccounts multicast,
             @Nullable Completion completion, @Nullable Producer producer, @Nullable CreditReservation credit,
-            boolean maySpool) {
+            @Nullable RouteTerms terms) {
         boolean follows = mustFollow(message, route, multicast, producer)
                 || (admission.deferrer() instanceof PublishDeferrer deferrer
                         && deferrer.divert(message, message.sizeBytes(), route, multicast) != null);
@@ -100,7 +101,7 @@ public final class PublishHandler {
                 }
             }
         }
-        PublishRequest request = new PublishRequest(this, message, route, multicast, completion, producer, maySpool);
+        PublishRequest request = new PublishRequest(this, message, route, multicast, completion, producer, terms);
         if (reserved != null) {
             request.markReserved(reserved);
         }

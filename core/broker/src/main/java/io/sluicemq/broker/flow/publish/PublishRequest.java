@@ -1,8 +1,7 @@
 package io.sluicemq.broker.flow.publish;
 
-import static java.util.Objects.requireNonNull;
-
 import io.sluicemq.api.BrokerError;
+import io.sluicemq.api.Callback;
 import io.sluicemq.api.Completion;
 import io.sluicemq.api.message.HistoryId;
 import io.sluicemq.api.message.Message;
@@ -19,8 +18,11 @@ import io.sluicemq.broker.flow.CapacityOverdraft;
 import io.sluicemq.broker.flow.Condition;
 import io.sluicemq.broker.flow.MessageAdmissionRequest;
 import io.sluicemq.broker.flow.MulticastAccounts;
+import io.sluicemq.broker.flow.NewRoute;
 import io.sluicemq.broker.flow.PublishDeferrer;
+import io.sluicemq.broker.flow.RouteChanges;
 import io.sluicemq.broker.flow.RouteProbe;
+import io.sluicemq.broker.flow.RouteTerms;
 import io.sluicemq.broker.flow.duplicate.DuplicateDetector.FirstPublish;
 import io.sluicemq.broker.journal.MalformedRecordException;
 import io.sluicemq.broker.resource.capacity.CapacityAccount;
@@ -30,6 +32,8 @@ import java.util.Map;
 import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 
+import static java.util.Objects.requireNonNull;
+
 /**
  * A publish that cannot be stored at once. It is the same object, at the same place in the line, whether its content is
  * in memory or in a {@link SpooledBatch}. In the latter case, {@link #message} is a probe with its address.
@@ -38,7 +42,7 @@ import org.jspecify.annotations.Nullable;
 final class PublishRequest extends MessageAdmissionRequest implements PublishDeferrer.Deferrable {
 
     /** Heap size of a spooled publish, including its confirm. */
-    private static final int ENTRY_BYTES = 168;
+    private static final int ENTRY_BYTES = 176;
     /** Heap size of the wait of a publish without a predecessor. */
     private static final int WAIT_BYTES = 1024;
     /** Heap size of a destination that differs from that of the previous publish, and of each of its queues. */
@@ -62,7 +66,13 @@ final class PublishRequest extends MessageAdmissionRequest implements PublishDef
     private final @Nullable Producer producer;
     private final @Nullable HistoryId historyId;
     private final int bodyBytes;
-    private final boolean durable;
+    private boolean durable;
+
+    /** Null if its route is fixed. */
+    private @Nullable RouteTerms terms;
+
+    /** Null unless it has been routed again, and the content has yet to record that. */
+    private @Nullable NewRoute newRoute;
     /** A cache; see {@link #route()}. */
     private @Nullable RoutingResult route;
 
@@ -77,7 +87,7 @@ final class PublishRequest extends MessageAdmissionRequest implements PublishDef
     private @Nullable Runnable storePromised;
 
     PublishRequest(PublishHandler handler, Message message, RoutingResult route, @Nullable MulticastAccounts multicast,
-            @Nullable Completion completion, @Nullable Producer producer, boolean maySpool) {
+            @Nullable Completion completion, @Nullable Producer producer, @Nullable RouteTerms terms) {
         super(handler.counters(), message, route.targets(), multicast);
         this.handler = handler;
         this.route = route;
@@ -86,8 +96,9 @@ final class PublishRequest extends MessageAdmissionRequest implements PublishDef
         this.historyId = message.historyId();
         this.bodyBytes = message.bodyBytes();
         this.durable = message.durable();
-        this.location = maySpool ? Location.UNDECIDED : Location.MEMORY;
-        this.memoryBytes = message.memoryBytes();
+        this.terms = terms;
+        this.location = terms != null && producer != null ? Location.UNDECIDED : Location.MEMORY;
+        this.memoryBytes = message.memoryBytes() + (terms == null ? 0 : terms.memoryBytes());
         this.chargedBytes = message.sizeBytes();
         message.retainBody();
         PublishWriter.beginStep(completion);
@@ -115,12 +126,73 @@ final class PublishRequest extends MessageAdmissionRequest implements PublishDef
         return OrderKeys.of(message(), route(), exchange(), producer);
     }
 
+    // ---- its route
+
+    @Override
+    protected boolean hasOutdatedRoute(RouteChanges changes) {
+        return terms != null && changes.isOutdated(terms.version(), targets());
+    }
+
+    @Override
+    protected void routeAgain(Runnable done) {
+        if (!isResident() && !batch().isLoaded()) {
+            handler.session().reader().load(this, () -> routeAgain(done), done);
+        } else if (isWaiting() && content() instanceof Message content) {
+            handler.session().routeFinder().find(content, requireNonNull(terms), routed(), Callback.of(found -> {
+                if (isWaiting()) {
+                    follow(found, content);
+                }
+                done.run();
+            }, error -> {
+                admission().reject(this, error);
+                done.run();
+            }));
+        } else {
+            done.run();
+        }
+    }
+
+    /** Returns null after rejecting a publish whose record is corrupt. */
+    private @Nullable Message content() {
+        try {
+            return isResident() ? message() : batch().decode(index);
+        } catch (MalformedRecordException e) {
+            SpoolReader.reject(this, new BrokerError.Unavailable(String.valueOf(e.getMessage())));
+            return null;
+        }
+    }
+
+    private void follow(NewRoute found, Message content) {
+        handler.writer().observer().onRoutedAgain(historyId, routed(), found.route().targets());
+        terms = found.terms();
+        newRoute = found.changes(content) ? found : null;
+        durable |= found.route().persistsAll();
+        route = found.route();
+        redirect(found.route().targets(), found.accounts());
+        if (found.route().size() == 0) {
+            handler.session().onUnrouted(content);
+            if (!found.terms().unroutable().onUnroutable(content)) {
+                admission().reject(this, new BrokerError.Unavailable(
+                        "'" + content.address() + "' lost its last queue while the message was blocked"));
+            }
+        }
+    }
+
+    /** Call once the content is in memory to stay. */
+    private void recordNewRoute() {
+        if (newRoute != null) {
+            newRoute.applyTo(message());
+            newRoute = null;
+        }
+    }
+
     // ---- the conditions
 
     @Override
     protected void followDeferredMessages() {
         if (mayDefer && admission().deferrer() instanceof PublishDeferrer deferrer && deferrer.divert(
                 message(), Math.toIntExact(sizeBytes()), route(), exchange()) instanceof RoutingResult deferralQueue) {
+            terms = null; // the deferral queue routes it
             redirect(deferralQueue.targets()); // a deferred message does not count against its topics yet
             if (handler.writer().loop().nanoTime() - sinceNanos() >= deferrer.delayNanos()) {
                 postpone(deferrer.delayNanos());
@@ -177,6 +249,9 @@ final class PublishRequest extends MessageAdmissionRequest implements PublishDef
 
     @Override
     protected @Nullable String pendingWork(Condition condition) {
+        if (condition == Condition.LENGTH_PROMISE) {
+            recordNewRoute();
+        }
         return switch (condition) {
             case CONTENT -> isResident() || tryRestore() ? null : JournalBackpressure.HOLDER;
             case LENGTH_PROMISE -> storePromised == null && PublishWriter.needsPromises(message(), route(), completion)
@@ -332,7 +407,11 @@ final class PublishRequest extends MessageAdmissionRequest implements PublishDef
     }
 
     void onUnreadable(BrokerError error) {
-        admission().abandon(this, error);
+        if (isWaiting()) {
+            admission().reject(this, error);
+        } else if (currentWait() != null) {
+            admission().abandon(this, error);
+        }
     }
 
     // ---- the outcomes

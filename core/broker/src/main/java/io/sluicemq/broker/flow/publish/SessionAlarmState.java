@@ -9,6 +9,7 @@ import io.sluicemq.base.LoopOwned;
 import io.sluicemq.base.OneShotTimer;
 import io.sluicemq.broker.eventloop.LoopStorage;
 import io.sluicemq.broker.eventloop.RoutingResult;
+import io.sluicemq.broker.flow.RouteChanges;
 import io.sluicemq.broker.resource.memory.LoopMemoryTracker;
 import io.sluicemq.broker.resource.memory.ResourceAlarmMonitor;
 import java.util.concurrent.TimeUnit;
@@ -44,6 +45,11 @@ public final class SessionAlarmState {
 
     private RoutingResult latestRoute = RoutingResult.EMPTY;
     private boolean latestPersistent;
+
+    private final Runnable routeWatcher = this::onRoutesChanged;
+
+    /** The version of the {@link RouteChanges} that {@link #route} reflects. */
+    private long routesVersion;
 
     private long bufferedBytes;
     private boolean blocked;
@@ -92,6 +98,7 @@ public final class SessionAlarmState {
             startTransactionTimeout();
             return;
         }
+        routesVersion = Math.max(routesVersion, session.latestRoutesVersion());
         route = target;
         needsDisk = persistent && alarms.hasAnyDiskAlarm();
         if (alarms.isActive()) {
@@ -214,6 +221,22 @@ public final class SessionAlarmState {
         }
     }
 
+    /** Forgets the routes that may have changed. A message that an alarm still blocks reports its new one. */
+    private void onRoutesChanged() {
+        RouteChanges changes = session.host().routeChanges();
+        long version = changes.version();
+        if (changes.isOutdated(routesVersion, latestRoute.targets())) {
+            latestRoute = RoutingResult.EMPTY;
+        }
+        if (changes.isOutdated(routesVersion, route.targets())) {
+            route = RoutingResult.EMPTY;
+            publishBlocked = false;
+            session.admission().retryBlocked();
+        }
+        routesVersion = version;
+        refresh();
+    }
+
     public void refresh() {
         if (closed) {
             return;
@@ -233,6 +256,10 @@ public final class SessionAlarmState {
             return;
         }
         blocked = !blocked;
+        session.host().watchRoutes(storage.loop(), routeWatcher, blocked);
+        if (blocked && session.host().routeChanges().isOutdated(routesVersion, route.targets())) {
+            storage.loop().execute(routeWatcher);
+        }
         if (reason != null) {
             alarms.onSessionBlocked(reason, spec.virtualHost(), session.admission().client().label());
             session.permit().onAlarmChanged(reason);
@@ -268,6 +295,7 @@ public final class SessionAlarmState {
 
     public void close() {
         closed = true;
+        session.host().watchRoutes(storage.loop(), routeWatcher, false);
         if (blocked) {
             transactionTimeout.cancel();
             // A commit that waits for the journal outlives its session.

@@ -1,9 +1,8 @@
 package io.sluicemq.broker.flow.publish;
 
-import static java.util.Objects.requireNonNull;
-
 import io.sluicemq.api.message.BodyStore;
 import io.sluicemq.api.message.ConnectionIdentity;
+import io.sluicemq.api.message.Message;
 import io.sluicemq.api.producer.Wait;
 import io.sluicemq.api.producer.WaitReason;
 import io.sluicemq.api.session.Broker.SessionSpec;
@@ -18,6 +17,7 @@ import io.sluicemq.broker.eventloop.LoopStorage;
 import io.sluicemq.broker.eventloop.LoopTasks;
 import io.sluicemq.broker.eventloop.RoutingResult;
 import io.sluicemq.broker.flow.AdmissionController;
+import io.sluicemq.broker.flow.NewRoute;
 import io.sluicemq.broker.flow.RoutingView;
 import io.sluicemq.broker.flow.SessionRateLimits;
 import io.sluicemq.broker.flow.permit.ConnectionPermit;
@@ -36,6 +36,8 @@ import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
+import static java.util.Objects.requireNonNull;
+
 /** The flow control of one session: its line, its alarms, its permit, and its accounts of input and disk space. */
 @LoopOwned
 public final class SessionFlow implements ConnectionPermit.Session, InputBudget.Client {
@@ -53,6 +55,11 @@ public final class SessionFlow implements ConnectionPermit.Session, InputBudget.
 
         /** Returns the queues of an exchange and a key, whatever their selectors are. */
         RoutingResult routeOfAddress(String exchange, String routingKey);
+
+        NewRoute.Finder routeFinder();
+
+        /** Returns the {@link io.sluicemq.broker.flow.RouteTerms#version} of its latest message. */
+        long latestRoutesVersion();
     }
 
     /** The session's open transactions. */
@@ -157,6 +164,19 @@ public final class SessionFlow implements ConnectionPermit.Session, InputBudget.
 
     SpoolReader reader() {
         return shared.reader;
+    }
+
+    public NewRoute.Finder routeFinder() {
+        return owner.routeFinder();
+    }
+
+    long latestRoutesVersion() {
+        return owner.latestRoutesVersion();
+    }
+
+    /** Counts a waiting message that has lost its last queue. */
+    public void onUnrouted(Message message) {
+        shared.metrics.onUnrouted(host().name(), admission.client(), message);
     }
 
     RoutingView host() {

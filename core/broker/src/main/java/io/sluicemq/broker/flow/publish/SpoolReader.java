@@ -22,7 +22,7 @@ public final class SpoolReader implements Callback<Message> {
 
     private static final Logger LOG = LoggerFactory.getLogger(SpoolReader.class);
 
-    private record Read(PublishRequest request, Runnable done) {}
+    private record Read(PublishRequest request, Runnable onLoaded, Runnable onRejected) {}
 
     private final LoopStorage storage;
     private final ArrayDeque<Read> reads = new ArrayDeque<>();
@@ -32,8 +32,22 @@ public final class SpoolReader implements Callback<Message> {
         this.storage = storage;
     }
 
+    /** Runs {@code done} once the publish has its content, or rejects it. */
     void read(PublishRequest request, Runnable done) {
-        reads.add(new Read(request, done));
+        load(request, () -> {
+            try {
+                request.restore();
+                done.run();
+            } catch (MalformedRecordException e) {
+                reject(request, new BrokerError.Unavailable(String.valueOf(e.getMessage())));
+            }
+        }, () -> {});
+    }
+
+    /** Runs {@code onLoaded} while the batch of the publish is in memory. The publish may end meanwhile. */
+    void load(PublishRequest request, Runnable onLoaded, Runnable onRejected) {
+        request.batch().retain();
+        reads.add(new Read(request, onLoaded, onRejected));
         if (!busy) {
             busy = true;
             continueLater();
@@ -59,23 +73,22 @@ public final class SpoolReader implements Callback<Message> {
         Read read = reads.remove();
         SpooledBatch batch = read.request.batch();
         batch.setLoaded(records);
-        try {
-            read.request.restore();
-            read.done.run();
-        } catch (MalformedRecordException e) {
-            reject(read.request, new BrokerError.Unavailable(String.valueOf(e.getMessage())));
-        }
+        read.onLoaded.run();
         batch.setLoaded(null);
+        batch.release();
         continueLater();
     }
 
     @Override
     public void onFailure(BrokerError error) {
-        reject(reads.remove().request, error);
+        Read read = reads.remove();
+        reject(read.request, error);
+        read.request.batch().release();
+        read.onRejected.run();
         continueLater();
     }
 
-    private static void reject(PublishRequest request, BrokerError error) {
+    static void reject(PublishRequest request, BrokerError error) {
         LogEvent.BLOCKED_PUBLISH_UNREADABLE.log(
                 LOG, "Rejected a blocked publish of {} that cannot be read from the journal: {}", request, error);
         request.onUnreadable(error);

@@ -116,6 +116,11 @@ final class SpooledBatch implements Callback<Message> {
                 .duplicateId(MessageRecord.duplicateId(record));
     }
 
+    /** Keeps the records until a further {@link #release}. */
+    void retain() {
+        unreleased++;
+    }
+
     /** Ends one message's use of the batch. */
     void release() {
         if (--unreleased == 0) {

@@ -38,8 +38,14 @@ public interface DeadLetterSink {
     @Nullable
     String heldCause();
 
-    /** Returns the dead letters waiting for the capacity of an address, in order. */
+    /** Returns the number of admitted dead letters that wait for the journal. */
+    int unwrittenDeadLetters();
+
+    /** Returns the unwritten and the blocked dead letters, in order. */
     List<Message> blockedMessages();
+
+    /** Discards the dead letters for which no target has reserved capacity, and returns their number. */
+    int purge();
 
     /** Returns the size of the dead letters waiting in memory for address or journal capacity. */
     long blockedDeadLetterBytes();

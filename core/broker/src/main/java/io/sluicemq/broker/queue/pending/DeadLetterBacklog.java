@@ -6,6 +6,7 @@ import io.sluicemq.api.message.DeadLetterEvent;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.message.MessageCapacityCharge;
 import io.sluicemq.api.message.RejectionDetails;
+import io.sluicemq.api.message.RemovalReason;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.broker.journal.DeadLetterMark;
 import io.sluicemq.broker.queue.checkpoint.JournaledMessages;
@@ -33,9 +34,12 @@ import org.jspecify.annotations.Nullable;
 @LoopOwned
 public final class DeadLetterBacklog {
 
-    private static final int BATCH = 256;
+    /** The limits of one journal read. */
+    private static final int MAX_READ_MESSAGES = 256;
+    private static final long MAX_READ_BYTES = 1 << 20;
+
     private static final int MAX_SHORT_LENGTH = 128;
-    private static final long BATCH_BYTES = 1 << 20;
+
     private static final long RETRY_NANOS = TimeUnit.SECONDS.toNanos(5);
 
     /**
@@ -58,11 +62,14 @@ public final class DeadLetterBacklog {
     }
 
     private final QueueState queue;
-    private final ArrayDeque<WaitingDeadLetter> waiting = new ArrayDeque<>(0);
+
+    /** A purge replaces it. */
+    private ArrayDeque<WaitingDeadLetter> waiting = new ArrayDeque<>(0);
     private long memoryBytes;
     private long annotationBytes;
+    private long added;
     /** Follows the number that the sink takes, because the rest of a batch must be read again. */
-    private int batchSize = BATCH;
+    private int batchSize = MAX_READ_MESSAGES;
     /** Whether a task, read or retry is pending. */
     private boolean busy;
     /** Whether recovered dead letters wait for their targets to be recovered. */
@@ -76,6 +83,11 @@ public final class DeadLetterBacklog {
 
     public int size() {
         return waiting.size();
+    }
+
+    /** Returns the number of dead letters that the queue has had since startup, without the recovered ones. */
+    public long added() {
+        return added;
     }
 
     public long memoryBytes() {
@@ -119,6 +131,12 @@ public final class DeadLetterBacklog {
         publishCongestion();
     }
 
+    public void cancelAfterCongestion(Runnable task) {
+        if (congestionWaiters != null) {
+            congestionWaiters.remove(task);
+        }
+    }
+
     private void publishCongestion() {
         boolean congested = isCongested();
         if (congested != queue.alarm().isCongested()) {
@@ -130,7 +148,7 @@ public final class DeadLetterBacklog {
         }
     }
 
-    /** Returns the dead letters that a full address blocks, and those that wait behind them, in order. */
+    /** Returns the dead letters that the sink holds, and those that wait behind them, in order. */
     public List<WaitingDeadLetter> all() {
         List<WaitingDeadLetter> all = new ArrayList<>();
         queue.deadLetters().blockedMessages().forEach(message -> all.add(new WaitingDeadLetter(
@@ -155,6 +173,7 @@ public final class DeadLetterBacklog {
     void add(
             Message message, DeadLetterEvent.Reason reason, RejectionDetails rejection, long location, int portion,
             @Nullable Completion completion) {
+        added++;
         if (waiting.isEmpty() && message.hasContent() && freeBytes() > 0
                 && offer(message, reason, rejection, location, portion, completion)) {
             queue.dequeue().releaseMemory(message);
@@ -236,7 +255,7 @@ public final class DeadLetterBacklog {
         }
         if (!busy && !recovering && freeBytes() > 0 && queue.deadLetters().isReady() && !queue.isFrozen()) {
             busy = true;
-            queue.loop().execute(() -> new DeadLetterBatch().start());
+            queue.loop().jobs(queue.holder()).execute(() -> new DeadLetterBatch().start());
         }
         publishCongestion();
     }
@@ -289,13 +308,37 @@ public final class DeadLetterBacklog {
         return false;
     }
 
-    private void dropFirst() {
-        WaitingDeadLetter first = waiting.removeFirst();
-        long position = queue.journaled().completeDeadLetter(PagedIndex.position(first.location));
-        long location = PagedIndex.isTransient(first.location) ? position + PagedIndex.TRANSIENT : position;
-        queue.dequeue().removeFromJournal(location, first.portion, false, first.completion);
-        count(first, -1);
-        queue.dequeue().releaseAccounts(first.sizeBytes, first.charge);
+    /** Discards the pending dead letters, and returns their number. */
+    public int purge() {
+        ArrayDeque<WaitingDeadLetter> purged = waiting;
+        waiting = new ArrayDeque<>(0);
+        int count = purged.size() + queue.deadLetters().purge();
+        if (!purged.isEmpty()) {
+            queue.journal().discardInSlices(() -> {
+                WaitingDeadLetter next = purged.poll();
+                if (next != null) {
+                    queue.counters().addDropped(RemovalReason.of(next.reason));
+                    discard(next);
+                }
+                return next != null;
+            });
+            publishCongestion();
+        }
+        return count;
+    }
+
+    private void discard(WaitingDeadLetter deadLetter) {
+        long location = deadLetter.location;
+        if (location != PagedIndex.IN_MEMORY) {
+            long position = queue.journaled().completeDeadLetter(PagedIndex.position(location));
+            location = PagedIndex.isTransient(location) ? position + PagedIndex.TRANSIENT : position;
+        }
+        queue.dequeue().removeFromJournal(location, deadLetter.portion, false, deadLetter.completion);
+        count(deadLetter, -1);
+        queue.dequeue().releaseAccounts(deadLetter.sizeBytes, deadLetter.charge);
+        if (deadLetter.message != null) {
+            queue.memory().release(deadLetter.message);
+        }
     }
 
     /** Sends the first waiting dead letters after reading those that are paged out. */
@@ -303,10 +346,11 @@ public final class DeadLetterBacklog {
 
         private final long[] positions = new long[Math.min(batchSize, waiting.size())];
         private final ArrayDeque<Message> messages = new ArrayDeque<>();
+        private final ArrayDeque<WaitingDeadLetter> backlog = waiting;
         private int count;
 
         void start() {
-            long free = Math.min(BATCH_BYTES, freeBytes());
+            long free = Math.min(MAX_READ_BYTES, freeBytes());
             long readBytes = 0;
             int toRead = 0;
             for (WaitingDeadLetter each : waiting) {
@@ -335,7 +379,7 @@ public final class DeadLetterBacklog {
         @Override
         public void onComplete(int read, @Nullable IOException failure) {
             int sent = 0;
-            for (; sent < count; sent++) {
+            for (; sent < count && backlog == waiting; sent++) {
                 WaitingDeadLetter first = waiting.getFirst();
                 if (first.message == null && messages.isEmpty() || sent > 0 && freeBytes() <= 0
                         || !queue.deadLetters().isReady()
@@ -344,12 +388,12 @@ public final class DeadLetterBacklog {
                     break;
                 }
             }
-            batchSize = Math.clamp(sent < count ? sent : 2L * batchSize, 1, BATCH);
+            batchSize = Math.clamp(sent < count ? sent : 2L * batchSize, 1, MAX_READ_MESSAGES);
             // If compaction has moved the record, the read is repeated at once.
-            if (failure == null || currentPosition(waiting.getFirst()) != positions[read]) {
+            if (failure == null || backlog != waiting || currentPosition(waiting.getFirst()) != positions[read]) {
                 finish();
             } else if (queue.journal().quarantine(failure)) {
-                dropFirst();
+                discard(waiting.removeFirst());
                 finish();
             } else {
                 queue.loop().schedule(RETRY_NANOS, this::finish);

@@ -2,6 +2,7 @@ package io.sluicemq.broker.resource.container;
 
 import io.sluicemq.base.ConcurrentCounter;
 import io.sluicemq.base.SnapshotRef;
+import org.jspecify.annotations.Nullable;
 
 /** A queue's use of the journal, and whether it may add more. The queue's loop writes it, and any loop may read it. */
 public final class QueueDiskState {
@@ -13,7 +14,7 @@ public final class QueueDiskState {
 
     private final SnapshotRef<Integer> flags = new SnapshotRef<>(0);
 
-    /** The space that workers have borrowed for transient messages which are still in memory. Any loop adds to it. */
+    /** The space that workers and moves have borrowed for transient messages which are still in memory. Any loop adds to it. */
     private final ConcurrentCounter borrowedBytes = new ConcurrentCounter();
     /** The size of the recently stored messages, and the part of their records that this queue accounts for. */
     private long recentBytes;
@@ -46,6 +47,9 @@ public final class QueueDiskState {
     public boolean holdsBacklog() {
         return holdsBacklog;
     }
+
+    private @Nullable MovedBacklog moved;
+    private final SnapshotRef<@Nullable MessageContainer> blockedBy = new SnapshotRef<@Nullable MessageContainer>(null);
 
     private boolean has(int flag) {
         return (flags.get() & flag) != 0;
@@ -125,6 +129,35 @@ public final class QueueDiskState {
 
     /** Whether a message must wait. One that needs no record passes until the queue has begun to page out. */
     public boolean blocks(boolean journaled) {
-        return isLimited() && (journaled || storesTransient());
+        return (isLimited() && (journaled || storesTransient())) || blockedBy() != null;
     }
+
+    /** Returns the holder of the {@link MovedBacklog} if that fills the rest of this queue's share, and otherwise null. */
+    public @Nullable MessageContainer blockedBy() {
+        return blockedBy.get();
+    }
+
+    /** Adds to the {@link MovedBacklog}. Call on the queue's loop. */
+    public void onMovedTo(MessageContainer holder, long bytes) {
+        moved = moved == null ? new MovedBacklog(holder, bytes) : moved.plus(holder, bytes);
+    }
+
+    /** Returns what remains of the {@link MovedBacklog}. Call on the queue's loop. */
+    public long sampleMovedBytes() {
+        moved = moved == null ? null : moved.remaining();
+
+        return moved == null ? 0 : moved.bytes();
+    }
+
+    public boolean hasMovedBacklog() {
+        return moved != null;
+    }
+
+    /** Sets whether the {@link MovedBacklog} blocks the producers, and returns whether the state has changed. */
+    public boolean limitByMovedBacklog(boolean limited) {
+        MessageContainer before = blockedBy();
+        blockedBy.publish(limited && moved != null ? moved.holder() : null);
+        return before != blockedBy();
+    }
+
 }

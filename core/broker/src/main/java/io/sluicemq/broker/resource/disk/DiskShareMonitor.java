@@ -69,7 +69,7 @@ public final class DiskShareMonitor {
         this.usage = new SnapshotRef<>(
                 new ResourceUsage(Resource.DISK, initial.capacityBytes(), initial.usedBytes(), 0, List.of()));
         for (LoopDiskTracker each : loops) {
-            each.attach(initial, () -> home.execute(this::sampleLater));
+            each.attach(initial, loops.size(), () -> home.execute(this::sampleLater));
         }
     }
 

@@ -165,6 +165,11 @@ final class DiskShares {
         return writableBytes < Math.min(capacityBytes / RECLAIM_DIVISOR, freeBytes() / 2);
     }
 
+    /** Like {@link #awaitsReclaim}, but ignores an amount that is so small that the journal may never reclaim it. */
+    boolean awaitsLargeReclaim() {
+        return awaitsReclaim() && freeBytes() - writableBytes > capacityBytes / RECLAIM_DIVISOR / 2;
+    }
+
     /** No holder reaches its limit while half of the capacity is free. */
     boolean isContended() {
         return usedBytes > capacityBytes / 2;

@@ -22,6 +22,8 @@ public final class LoopDiskTracker {
     /** The part of the capacity that a lone virtual host leaves to the others. */
     private static final int RESERVE_DIVISOR = 16;
 
+    private static final int HEADER_LOAN_DIVISOR = 64;
+    private static final int MOVED_DIVISOR = 16;
     private static final double MAX_KEPT_PART = 0.875;
 
     /** Receives the result of a sample, after all loops have updated their marks. */
@@ -50,6 +52,8 @@ public final class LoopDiskTracker {
     private final Set<ConnectionDiskState> closed = new LinkedHashSet<>();
     private DiskShares shares = new DiskShares(0, 0, new JournalSpace.Usage(0, 0), new DiskShares.Sample());
     private Runnable onChanged = () -> {};
+    private int loopCount = 1;
+    private long lentHeaderBytes;
     private boolean sampleRequested;
     private boolean marksChanged;
     private boolean connectionsUseSpace;
@@ -75,7 +79,8 @@ public final class LoopDiskTracker {
     }
 
     /** Call before the loop has work. */
-    void attach(DiskShares initial, Runnable onChanged) {
+    void attach(DiskShares initial, int loops, Runnable onChanged) {
+        loopCount = loops;
         shares = initial;
         this.onChanged = onChanged;
     }
@@ -137,6 +142,7 @@ public final class LoopDiskTracker {
             requestSample();
         }
         onMarked(queue.disk().limit(false, false));
+        onMarked(queue.disk().limitByMovedBacklog(false));
         onMarked(queue.publisherCharges() instanceof PublisherCharges charges && charges.limitUsers(Set.of()));
     }
 
@@ -155,14 +161,9 @@ public final class LoopDiskTracker {
         return queue.storesPersistent() || queue.storesTransient() || !hasReserve(shares);
     }
 
-    /** Returns whether the disk has room for the broker's own moves beyond a share. */
-    public boolean hasReserve() {
-        return hasReserve(shares);
-    }
-
     /** Returns whether the broker's own writes must leave the remaining space to clients until more is reclaimed. */
-    public boolean awaitsReclaim() {
-        return shares.awaitsReclaim();
+    public boolean awaitsReclaim(boolean move) {
+        return move ? shares.awaitsLargeReclaim() : shares.awaitsReclaim();
     }
 
     /** Returns whether the journal can grow by this much before the histories must give up their oldest part. */
@@ -222,13 +223,20 @@ public final class LoopDiskTracker {
                 next.limitedParents().equals(shares.limitedParents())
                         && next.usersBeyondWorkingSet().equals(shares.usersBeyondWorkingSet()) ? tracked : queues;
         boolean changed = marksChanged || hasReserve(next) != hasReserve(shares)
-                || next.awaitsReclaim() != shares.awaitsReclaim();
+                || next.awaitsReclaim() != shares.awaitsReclaim()
+                || next.awaitsLargeReclaim() != shares.awaitsLargeReclaim();
+        boolean lent = lendsHeaders();
+        long freedBytes = Math.max(0, shares.usedBytes() - next.usedBytes());
+        lentHeaderBytes = hasReserve(next) ? 0 : Math.max(0, lentHeaderBytes - freedBytes / loopCount);
         shares = next;
+        changed |= lent != lendsHeaders();
         marksChanged = false;
         for (MessageContainer queue : affected) {
             changed |= mark(queue, report);
+            changed |= markByMovedBacklog(queue);
         }
-        tracked.removeIf(queue -> !queue.disk().storesPersistent() && !queue.disk().storesTransient());
+        tracked.removeIf(queue -> !queue.disk().storesPersistent() && !queue.disk().storesTransient()
+                && !queue.disk().hasMovedBacklog());
         for (ConnectionDiskState connection : connections) {
             changed |= connection.update(shares);
             connection.reportTo(report);
@@ -263,6 +271,46 @@ public final class LoopDiskTracker {
         }
         queue.onDiskSampled(shares.usedPart(queue.holder(), bytes), bytes == 0 ? 0 : shares.parentPart(queue.holder()));
         return queue.disk().limit(limited, limited && shares.limits(queue.holder(), 0, false));
+    }
+
+    private boolean markByMovedBacklog(MessageContainer queue) {
+        QueueDiskState disk = queue.disk();
+        long movedBytes = disk.sampleMovedBytes();
+        return disk.limitByMovedBacklog(movedBytes > 0 && !disk.isLimited()
+                && (shares.limits(queue.holder(), storedBytes(queue) + movedBytes, disk.blockedBy() != null)
+                        // The shares do not limit a user that stores nothing itself.
+                        || movedBytes > shares.freeBytes() / MOVED_DIVISOR));
+    }
+
+    /** Records a move out of a queue of this loop. See {@link io.sluicemq.broker.resource.container.MovedBacklog}. */
+    public void onMoved(MessageContainer source, MessageContainer target, long bytes, boolean journaled) {
+        MessageContainer holder = target.disk().isLimited() ? target : target.disk().blockedBy();
+        if (holder == target && !journaled) {
+            target.disk().addBorrowedBytes(bytes);
+        }
+        if (holder != null && holder != source && target.disk().blocks(journaled)) {
+            source.disk().onMovedTo(holder, bytes);
+            track(source);
+        }
+    }
+
+    /**
+     * Returns whether a move may borrow the space for the header that it gains. Without a reserve on the disk, the headers
+     * may use a small part of it beyond what consumers have freed. A user that is not blocked itself must not fill that disk
+     * through the queue of another one.
+     */
+    public boolean admitsMove(MessageContainer source, MessageContainer target) {
+        return hasReserve(shares) || (lendsHeaders() && (source.disk().isLimited() || !target.disk().isUserLimited()
+                || source.holder().enclosing(Holder.Kind.USER).equals(target.holder().enclosing(Holder.Kind.USER))));
+    }
+
+    private boolean lendsHeaders() {
+        return lentHeaderBytes < shares.capacityBytes() / HEADER_LOAN_DIVISOR / loopCount;
+    }
+
+    /** Records the bytes that a move beyond a share has gained. */
+    public void onHeaderAdded(long bytes) {
+        lentHeaderBytes += hasReserve(shares) ? 0 : bytes;
     }
 
     /** A queue that no account limits gives up its oldest part before any holder can reach its limit. */

@@ -71,7 +71,7 @@ public final class PageOutJob implements Job {
             SequencedSet<MessageContainer> queues = pending.isEmpty() ? awaitingJournal : pending;
             MessageContainer queue = queues.getFirst();
             // A queue at its share of the disk must not keep the others waiting. It is added again below its share.
-            if (queue.pageOut(slice) || (slice.isJournalFull() && queue.disk().isLimited())) {
+            if (queue.pageOut(slice) || (slice.isJournalFull() && !queue.disk().mayPageOut())) {
                 queues.remove(queue);
             } else if (slice.isJournalFull()) {
                 pending.remove(queue);

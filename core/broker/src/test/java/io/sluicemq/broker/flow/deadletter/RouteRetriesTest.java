@@ -1,17 +1,17 @@
 package io.sluicemq.broker.flow.deadletter;
 
-import static org.assertj.core.api.Assertions.assertThat;
-
-import io.sluicemq.base.WorkScheduler;
+import io.sluicemq.base.resource.Holder;
 import io.sluicemq.testkit.ManualLoop;
 import java.util.ArrayList;
 import java.util.List;
 import org.junit.jupiter.api.Test;
 
+import static org.assertj.core.api.Assertions.assertThat;
+
 class RouteRetriesTest {
 
     private final ManualLoop loop = ManualLoop.single();
-    private final RouteRetries retries = new RouteRetries(new WorkScheduler(loop));
+    private final RouteRetries retries = new RouteRetries(loop.jobs(Holder.BROKER));
     private final List<String> routed = new ArrayList<>();
     private final RouteRetries.Retry first = () -> routed.add("first");
     private final RouteRetries.Retry second = () -> routed.add("second");

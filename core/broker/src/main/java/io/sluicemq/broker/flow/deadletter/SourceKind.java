@@ -1,0 +1,35 @@
+package io.sluicemq.broker.flow.deadletter;
+
+import io.sluicemq.broker.eventloop.QueueProxy;
+import io.sluicemq.broker.queue.Queue;
+import io.sluicemq.broker.resource.capacity.CapacityAccount;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+
+/** What differs between a dead letter, a deferred message and a due message. The kind of its queue selects one. */
+sealed interface SourceKind permits DeadLetterSource, DeferredSource, DueSource {
+
+    /** Makes the copy, and passes it to the {@link DeadLetterRouter} with its exchange or its queue. */
+    void route(Reroute reroute);
+
+    /** Submits the copy to the targets that it may enter, or handles the missing route. */
+    void onRouted(Reroute reroute, List<QueueProxy> targets);
+
+    /** Handles a copy whose routing exceeds the matching work limit. */
+    void onMatchingLimit(Reroute reroute);
+
+    /** Returns whether the message has failed in its queue, and is not merely on its way from a producer. */
+    default boolean isFailure() {
+        return false;
+    }
+
+    /** Returns the account that diagnostics show as waiting outside the target, or null. */
+    default @Nullable CapacityAccount deferredIn(Queue source) {
+        return null;
+    }
+
+    /** Returns null unless the message already counts in the accounts that its targets share. */
+    default @Nullable DueGrowth sharedGrowth(Reroute reroute, QueueProxy[] targets) {
+        return null;
+    }
+}
