@@ -1,5 +1,6 @@
 package io.sluicemq.transport;
 
+import io.sluicemq.base.Jobs;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.base.resource.Holder;
@@ -89,12 +90,16 @@ final class UnflushedOutput {
     void flushInTurn(Holder user, long outputBytes, boolean encrypts, Runnable flush) {
         if (pending.size() <= MAX_UNMETERED_FLUSHES && !limitsOutput(encrypts)) {
             flush.run();
+            return;
+        }
+        // Small flushes take their own turns, so that a response does not wait for hundreds of its user's subscribers.
+        boolean small = outputBytes <= MAX_SMALL_FLUSH_BYTES;
+        Jobs jobs = loop.jobs(user.connection(small ? "small flushes" : "flushes"));
+        // Encrypting one chunk can take all the time for direct work, which responses need.
+        if ((small || !encrypts) && jobs.hasTime()) {
+            flush.run();
         } else {
-            // Small flushes take their own turns, so that a response does not wait for hundreds of its user's subscribers.
-            loop.jobs(user.connection(outputBytes <= MAX_SMALL_FLUSH_BYTES ? "small flushes" : "flushes")).run(() -> {
-                flush.run();
-                return false;
-            });
+            jobs.execute(flush);
         }
     }
 

@@ -41,10 +41,10 @@ class UnflushedOutputTest {
                     () -> flushed.add("plain"));
         });
 
-        assertThat(flushed).hasSize(5).endsWith("plain");
+        assertThat(flushed).hasSize(4).endsWith("plain");
         loop.runAll();
         assertThat(flushed).hasSize(SOCKETS + 2);
-        assertThat(flushed.indexOf("bystander")).isEqualTo(6);
+        assertThat(flushed.indexOf("bystander")).isEqualTo(5);
         assertThat(unflushed.limitsEncryption()).isFalse();
     }
 
@@ -58,7 +58,7 @@ class UnflushedOutputTest {
         });
         loop.runAll();
 
-        assertThat(flushed.indexOf("response")).isEqualTo(5);
+        assertThat(flushed.indexOf("response")).isEqualTo(3);
     }
 
     @Test
