@@ -366,11 +366,23 @@ public enum LogEvent {
             "A standby cannot copy from any source. Shows the reason for each. Its copy is unchanged.",
             "Check the network, the certificates and `standby.sources`."),
     STANDBY_PROMOTED(5603, Level.INFO, "A standby was promoted. Shows its recovery point.",
-            "Start it with `sluicemq serve` from now on."),
+            "Redirect the clients."),
     SITE_FENCED(5604, Level.WARN, "This site is fenced for a switch to its standby.",
             "Promote the standby, or run `sluicemq fence --lift`."),
     FORMER_SITE_KEPT(5605, Level.WARN, "A site became the standby after an unplanned switch, and kept its own data.",
             "Run `sluicemq export-unreplicated` on the directory, and then delete it."),
+    SITE_SUPERSEDED(5606, Level.WARN, "This site has fenced itself, because the other site was promoted.",
+            "Restart it to make it the standby. If the other site is lost, run `sluicemq fence --lift --force`."),
+    SITE_UNRELATED(5607, Level.WARN, "The other site runs a broker that is no copy of this one. Both keep serving.",
+            "Correct `standby.sources`, or start the site that should be the standby on an empty directory."),
+    STANDBY_CONFIGURATION_DIFFERS(5608, Level.WARN,
+            "The standby's configuration differs from that of its source. Shows the keys.",
+            "Correct the standby's file. After a promotion it could fail to start, refuse users or discard messages."),
+    INCARNATION_STARTED(5609, Level.WARN,
+            "After an unplanned switch, links started new transfer sequences and streams skipped the lost offsets.",
+            "Expect duplicates on the linked brokers."),
+    PEER_PROMOTED(5610, Level.WARN, "A linked broker has a new incarnation. Its earlier ones are refused from now on.",
+            "If its promotion was unplanned, expect duplicates."),
 
     // ---- 6: management
 
@@ -470,7 +482,7 @@ public enum LogEvent {
                     + " The sender dead-letters it, or keeps and skips it. At most one line per 60 s per queue.",
             "Raise the receiver's message size limit, restore the route, or move the message."),
     IN_DOUBT_RELEASED(8005, Level.WARN,
-            "In-doubt messages were requeued by an operator, by `in-doubt-timeout` or because their entry was removed.",
+            "In-doubt messages were requeued by an operator, `in-doubt-timeout`, a promotion or the removal of their entry.",
             "Expect duplicates: the other broker may have stored these messages."),
     PEER_ABSENT(8006, Level.WARN,
             "Another broker's link has been disconnected for `limits.absent-peer-timeout`, so its"

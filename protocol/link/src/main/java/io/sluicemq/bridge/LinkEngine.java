@@ -267,6 +267,9 @@ public final class LinkEngine implements LinkAdmin {
             key = opened;
             home.execute(() -> {
                 absentPeers.onOpened(opened.virtualHost, opened.entry);
+                if (accepted.get(key) instanceof LinkedPeer current && current.incarnation() > peer.incarnation()) {
+                    return; // the broker refuses this connection, which must not interrupt its successor
+                }
                 LinkedPeer previous = accepted.put(key, peer);
                 if (previous != null) {
                     previous.loop().execute(() -> previous.connection().close(new ErrorCondition(
@@ -303,6 +306,11 @@ public final class LinkEngine implements LinkAdmin {
         return inDoubt.release(
                 each -> each.virtualHost().equals(virtualHost) && LinkEntry.nameOf(each.link()).equals(name),
                 "requested by an operator");
+    }
+
+    /** Requeues all in-doubt messages, about which the marks of new transfer sequences say nothing. */
+    public CompletableFuture<Long> releaseAfterPromotion() {
+        return inDoubt.release(_ -> true, "the site was promoted, so the peer may receive duplicates");
     }
 
     /** @param outgoingQueue the only route to include; null for all routes */

@@ -116,6 +116,7 @@ final class LinkedPeer implements PeerConnection.Handler, RunningEntry {
     private @Nullable PeerConnection connection;
     private PeerDialect dialect = PeerDialect.GENERIC;
     private String node = "";
+    private long incarnation;
     private long maxMessageBytes;
     private boolean running;
     /** Runs once the last route is removed. */
@@ -296,6 +297,7 @@ final class LinkedPeer implements PeerConnection.Handler, RunningEntry {
         operations().allowTakeoverFrom(engine::isRevoked);
         PeerProperties properties = new PeerProperties()
                 .put(PeerProperties.NODE, operations().nodeId())
+                .put(PeerProperties.INCARNATION, operations().incarnation() == 0 ? null : operations().incarnation())
                 .put(PeerProperties.MAX_MESSAGE_BYTES, localMaxMessageBytes());
         if (entry.configuredHere()) {
             entry.write(properties);
@@ -357,12 +359,27 @@ final class LinkedPeer implements PeerConnection.Handler, RunningEntry {
         try {
             node = open.name(PeerProperties.NODE);
             maxMessageBytes = open.number(PeerProperties.MAX_MESSAGE_BYTES, 0, Long.MAX_VALUE);
+            incarnation = open.text(PeerProperties.INCARNATION) == null
+                    ? 0
+                    : open.number(PeerProperties.INCARNATION, 0, Long.MAX_VALUE);
+            operations().identifyPeer(node, incarnation, this::refuse);
         } catch (IllegalArgumentException e) {
             return "invalid open frame: " + e.getMessage();
         }
         return node.equals(operations().nodeId())
                 ? "cannot link a virtual host to itself; check the URL, and that the data directory is not a copy"
                 : null;
+    }
+
+    /** Returns the incarnation that the peer has announced. It does not change once the connection has opened. */
+    long incarnation() {
+        return incarnation;
+    }
+
+    private void refuse(String reason) {
+        if (running) {
+            connection().close(new ErrorCondition(AmqpError.NOT_ALLOWED, reason));
+        }
     }
 
     private void watchQueues() {

@@ -15,6 +15,9 @@ record PeerProperties(Map<Symbol, Object> map) {
     /** Open: the node ID. Its presence announces version 1 of this protocol. */
     static final Symbol NODE = key("link-1");
 
+    /** Open: the incarnation of the node; absent until a standby has taken it over. */
+    static final Symbol INCARNATION = key("incarnation");
+
     /** Open: the limit on a message's header plus body, in bytes. */
     static final Symbol MAX_MESSAGE_BYTES = key("max-message-size");
 

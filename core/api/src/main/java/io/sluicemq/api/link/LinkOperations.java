@@ -19,6 +19,17 @@ public interface LinkOperations {
     /** Returns the node ID: the broker's persistent ID, a colon and the virtual host name. */
     String nodeId();
 
+    /** Returns a number that rises whenever a standby takes over this node; 0 if none has. */
+    long incarnation();
+
+    /**
+     * Records the identity that the other broker has announced. Call at most once, before any transfer.
+     *
+     * @param onRefused receives the reason in a later task if a higher incarnation of the node has connected with this
+     *     user, before or during the session. The caller must then close the connection.
+     */
+    void identifyPeer(String node, long incarnation, Consumer<String> onRefused);
+
     /** Returns whether all messages of a topic take one route, as for a fanout exchange or a key of {@code amq.topic}. */
     boolean hasSingleRoute(String topic);
 

@@ -15,6 +15,7 @@ import io.sluicemq.api.message.MessageEncoder;
 import io.sluicemq.api.placement.VirtualHostCopy;
 import io.sluicemq.api.placement.VirtualHostStore;
 import io.sluicemq.api.session.BrokerSession;
+import io.sluicemq.api.topology.QueueKind;
 import io.sluicemq.api.topology.TopologyOperations;
 import io.sluicemq.base.BackgroundWorker;
 import io.sluicemq.base.ConcurrentCounter;
@@ -100,6 +101,7 @@ public final class BrokerEngine implements LinkBroker {
     private final Map<String, VirtualHost> hosts = new CopyOnWriteMap<>();
 
     private final SnapshotRef<Function<String, @Nullable String>> refusals = new SnapshotRef<>(_ -> null);
+    private final SnapshotRef<Long> incarnation = new SnapshotRef<>(0L);
     private final UUID secret;
     private final String brokerId;
     private final CheckpointCoordinator checkpoints;
@@ -218,9 +220,33 @@ public final class BrokerEngine implements LinkBroker {
                     context.loop().execute(host.queueHost(context.loop().index())::open);
                 }
                 host.applyRoutingRules();
+                if (incarnation.get() > 0) { // a peer may remember a deleted virtual host of this name
+                    host.home().loop().execute(() -> HostLinks.of(host).raiseIncarnation(incarnation.get(), false));
+                }
                 register(host);
             }
         });
+    }
+
+    /**
+     * Applies the incarnation of a promoted site. Call before any client or link connects, from any thread. The next
+     * checkpoint makes the change durable.
+     *
+     * @param afterLoss whether others may remember what the journal lacks. Links then start new transfer sequences, and
+     *     streams continue at the offset {@code number} or higher.
+     */
+    public CompletableFuture<?> beginIncarnation(long number, boolean afterLoss) {
+        incarnation.publish(number);
+        List<CompletableFuture<Void>> steps = new ArrayList<>();
+        for (VirtualHost host : hosts.values()) {
+            steps.add(onLoop(host.home().loop(), () -> HostLinks.of(host).raiseIncarnation(number, afterLoss)));
+            for (QueueProxy proxy : afterLoss ? host.table().queues() : List.<QueueProxy>of()) {
+                if (proxy.queue().spec().kind() == QueueKind.STREAM) {
+                    steps.add(onLoop(proxy.home().loop(), () -> proxy.queue().persistence().beginIncarnation(number)));
+                }
+            }
+        }
+        return CompletableFuture.allOf(steps.toArray(CompletableFuture[]::new));
     }
 
     /** Closes a virtual host's connections and durably deletes its contents. May be called from any thread. */

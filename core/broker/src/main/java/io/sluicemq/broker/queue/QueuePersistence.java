@@ -291,6 +291,11 @@ public final class QueuePersistence {
         }
     }
 
+    /** See {@link QueueStore#beginIncarnation}. */
+    public void beginIncarnation(long incarnation) {
+        queue.store().beginIncarnation(incarnation);
+    }
+
     /** See {@link QueueStore#keepsSequenceNumbers}. */
     public boolean keepsSequenceNumbers() {
         return queue.store().keepsSequenceNumbers();

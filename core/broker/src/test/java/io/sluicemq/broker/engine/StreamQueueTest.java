@@ -303,6 +303,27 @@ class StreamQueueTest {
     }
 
     @Test
+    void shouldReadAcrossTheGapOfAnIncarnationAndNotCountItAsMissed() {
+        long incarnation = 1_800_000_000_000_000L;
+        start(Map.of("x-max-length-bytes", 1500));
+        fill(0, 203);
+        var _ = broker.engine.beginIncarnation(incarnation, true);
+        broker.settle();
+        fill(203, 400);
+        broker.checkpoint();
+        use(broker.crashAndReopen());
+
+        assertThat(entries(read("first"))).hasSize(400).containsSequence("202=202", incarnation + "=203");
+        assertThat(entries(read(300))).hasSize(197);
+        TestConsumer slow = stall("first", 1);
+        fill(400, 900);
+        slow.settles(0, Delivery.Outcome.ACCEPTED);
+
+        assertThat(entries(slow)).containsExactly("0=0", (incarnation + 197) + "=400");
+        assertThat(broker.counters().get(Counter.STREAM_MESSAGES_MISSED)).isEqualTo(399);
+    }
+
+    @Test
     void shouldKeepOffsetsThroughCompactionAndAMove() {
         start(Map.of());
         for (int i = 0; i < 400; i += 4) {

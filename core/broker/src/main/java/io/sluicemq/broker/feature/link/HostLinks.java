@@ -32,6 +32,7 @@ import org.jspecify.annotations.Nullable;
 public final class HostLinks implements HostExtension {
     private final VirtualHost host;
     private final TransferMarkRegistry marks;
+    private final LinkIncarnations incarnations;
     /** The queues for the topics and replies of links. Owned by the host's home loop. */
     private final Map<String, LinkQueue> queues = new HashMap<>();
     private final ReplyRoutes replyRoutes;
@@ -39,6 +40,7 @@ public final class HostLinks implements HostExtension {
     public HostLinks(VirtualHost host) {
         this.host = host;
         this.marks = new TransferMarkRegistry(host);
+        this.incarnations = new LinkIncarnations(marks);
         this.replyRoutes = new ReplyRoutes(host);
     }
 
@@ -49,6 +51,19 @@ public final class HostLinks implements HostExtension {
 
     TransferMarkRegistry marks() {
         return marks;
+    }
+
+    LinkIncarnations incarnations() {
+        return incarnations;
+    }
+
+    /**
+     * Raises the incarnation that the host's links announce. Call on the home loop, before any link runs.
+     *
+     * @param afterLoss whether the journal may lack transfers that a peer remembers, so that all sequences start anew
+     */
+    public void raiseIncarnation(long incarnation, boolean afterLoss) {
+        incarnations.raise(incarnation, afterLoss);
     }
 
     ReplyRoutes replyRoutes() {
@@ -98,6 +113,7 @@ public final class HostLinks implements HostExtension {
     @Override
     public void restore(JournalReplayer state, List<QueueProxy> recovered) {
         state.extension(LinkReplayer.class).marks(host.name()).forEach(marks::add);
+        incarnations.publishOwn();
     }
 
     @Override

@@ -62,9 +62,10 @@ final class LinkConsumerProxy implements LinkConsumerHandle, SessionLinkOperatio
 
     @Override
     public String sequenceId() {
+        String incarnation = links.sequenceIncarnation() == 0 ? "" : "," + links.sequenceIncarnation();
         // The lengths keep the name unambiguous, because each part may contain any character.
-        return links.nodeId().length() + "," + spec.link().length() + " " + links.nodeId() + " " + spec.link() + " "
-                + spec.queue();
+        return links.nodeId().length() + "," + spec.link().length() + incarnation + " " + links.nodeId() + " "
+                + spec.link() + " " + spec.queue();
     }
 
     @Override

@@ -14,6 +14,7 @@ import io.sluicemq.api.producer.PublishResult;
 import io.sluicemq.api.topology.Ownership;
 import io.sluicemq.api.topology.QueueOperation;
 import io.sluicemq.base.KeyOrder;
+import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.broker.eventloop.CrossLoopCallback;
 import io.sluicemq.broker.eventloop.QueueProxy;
@@ -102,6 +103,25 @@ final class SessionLinkOperations implements LinkOperations, HostExtension.Sessi
     }
 
     @Override
+    public long incarnation() {
+        return links.incarnations().own().current();
+    }
+
+    /** Returns the incarnation in which the outbound transfer sequences have begun. */
+    long sequenceIncarnation() {
+        return links.incarnations().own().sequences();
+    }
+
+    @Override
+    public void identifyPeer(String node, long incarnation, Consumer<String> onRefused) {
+        Loop home = session.host().home().loop();
+        var peer = new LinkIncarnations.Peer(session.user(), node, incarnation,
+                reason -> session.loop().execute(() -> onRefused.accept(reason)));
+        resources.add(() -> session.loop().send(home, () -> links.incarnations().onDisconnected(peer)));
+        session.loop().send(home, () -> links.incarnations().onConnected(peer, home.nanoTime()));
+    }
+
+    @Override
     public BrokerError permanentIfTooLarge(PublishResult route, int sizeBytes, int bodyBytes, BrokerError error) {
         for (QueueProxy each : (route instanceof RoutingResult found ? found : RoutingResult.EMPTY).targets()) {
             Queue target = each.queue();
@@ -183,7 +203,10 @@ final class SessionLinkOperations implements LinkOperations, HostExtension.Sessi
     }
 
     private void open(@Nullable String sequence, SequenceReceiver receiver, Callback<InboundSequence> callback) {
-        if (sequence == null || checkName(sequence, callback)) {
+        if (sequence != null && sequence.startsWith(LinkIncarnations.PREFIX)) {
+            callback.onFailure(new BrokerError.AccessRefused(session.user(), BrokerError.Kind.QUEUE, sequence,
+                    session.virtualHost(), "the name of the transfer sequence is reserved"));
+        } else if (sequence == null || checkName(sequence, callback)) {
             resources.add(receiver);
             receiver.open(callback);
         }

@@ -11,7 +11,6 @@ import io.sluicemq.broker.eventloop.LoopStorage;
 import io.sluicemq.broker.host.VirtualHost;
 import io.sluicemq.broker.journal.JournalRecordType;
 import io.sluicemq.broker.journal.LinkRecord;
-import io.sluicemq.broker.observe.metrics.LoopMetrics;
 import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -72,30 +71,9 @@ public final class TransferMarkRegistry {
             SequenceReceiver receiver,
             CrossLoopCallback<SnapshotRef<LinkRecord.Mark>> response) {
         LoopStorage storage = host.home().storage();
-        LoopMetrics metrics = host.home().metrics();
-        if (host.isDeleted()) {
-            response.failed(storage.loop(), host.notFound());
+        if (admit(name, user) instanceof BrokerError refusal) {
+            response.failed(storage.loop(), refusal);
             return;
-        }
-        if (!sequences.containsKey(name)) {
-
-            if (bytesByUser.getOrDefault(user, 0L) + sizeBytes(name) > MAX_BYTES_PER_USER) {
-                metrics.limitExceeded(
-                        "transfer sequences of '" + user + "' over the limit of " + MAX_BYTES_PER_USER + " bytes");
-                response.failed(
-                        storage.loop(),
-                        new BrokerError.LimitReached("bytes of transfer sequences", user, host.name(),
-                                MAX_BYTES_PER_USER));
-                return;
-            }
-            LinkRecord.Mark mark = new LinkRecord.Mark(host.newQueueId(), 0, host.name(), name, user);
-            if (storage.reserve().tryAcquire(host.holder().user(user),
-                    () -> mark.encode().length) instanceof BrokerError error) {
-                response.failed(storage.loop(), error);
-                return;
-            }
-            add(mark);
-            append(mark);
         }
         SequenceState sequence = requireNonNull(sequences.get(name));
         String owner = sequence.mark.get().user();
@@ -120,6 +98,45 @@ public final class TransferMarkRegistry {
             // A message that the previous receiver stored after the mark was read would be sent again.
             storage.loop().send(previous.loop(),
                     () -> previous.handOver(() -> previous.loop().send(storage.loop(), respond)));
+        }
+    }
+
+    /** Creates a mark within the user's limits unless it exists. Returns the reason for a refusal, or null. */
+    @Nullable
+    BrokerError admit(String name, String user) {
+        if (host.isDeleted()) {
+            return host.notFound();
+        } else if (sequences.containsKey(name)) {
+            return null;
+        } else if (bytesByUser.getOrDefault(user, 0L) + sizeBytes(name) > MAX_BYTES_PER_USER) {
+            host.home().metrics().limitExceeded(
+                    "transfer sequences of '" + user + "' over the limit of " + MAX_BYTES_PER_USER + " bytes");
+            return new BrokerError.LimitReached("bytes of transfer sequences", user, host.name(), MAX_BYTES_PER_USER);
+        }
+        LinkRecord.Mark mark = new LinkRecord.Mark(host.newQueueId(), 0, host.name(), name, user);
+        if (host.home().storage().reserve().tryAcquire(host.holder().user(user),
+                () -> mark.encode().length) instanceof BrokerError error) {
+            return error;
+        }
+        add(mark);
+        append(mark);
+        return null;
+    }
+
+    /** Returns 0 if there is no such mark. */
+    long valueOf(String name) {
+        return sequences.get(name) instanceof SequenceState sequence ? sequence.mark.get().highWaterMark() : 0;
+    }
+
+    /** Raises a mark that has no receiver. A missing one is created regardless of the limits. */
+    void raise(String name, String user, long value) {
+        if (value > valueOf(name) && !host.isDeleted()) {
+            if (!sequences.containsKey(name)) {
+                add(new LinkRecord.Mark(host.newQueueId(), 0, host.name(), name, user));
+            }
+            SnapshotRef<LinkRecord.Mark> mark = requireNonNull(sequences.get(name)).mark;
+            mark.publish(mark.get().raisedTo(value));
+            append(mark.get());
         }
     }
 
@@ -157,7 +174,7 @@ public final class TransferMarkRegistry {
         }
     }
 
-    /** Removes a sequence of a deleted virtual host, even if its receiver has not closed yet. */
+    /** Removes a sequence, even if its receiver has not closed yet. */
     void forget(String name) {
         if (sequences.get(name) instanceof SequenceState sequence) {
             close(name, sequence.receiver, true);

@@ -32,6 +32,9 @@ final class StreamMessages {
     /** Keeps the records small enough for the space that a full journal has in reserve. */
     private static final int OFFSETS_PER_RECORD = 128;
 
+    /** The fewest offsets that a new incarnation leaves to the messages that it has lost. */
+    private static final long MIN_GAP = 1_000_000;
+
     private final QueueCoordinator queue;
     private final IndexSeeker seeker = new IndexSeeker();
     private List<IndexEntry> unrecorded = new ArrayList<>(0);
@@ -40,6 +43,10 @@ final class StreamMessages {
     private long syncedEnd;
     private long latestMillis;
     private long cacheBytes;
+    private long lastOffset = -1;
+
+    /** Counts the recovered and the appended messages. Unlike the offsets, it has no gaps. */
+    private long total;
 
     StreamMessages(QueueCoordinator queue) {
         this.queue = queue;
@@ -49,7 +56,10 @@ final class StreamMessages {
     void restore(RecoveredStream recovered) {
         readableEnd = recovered.recordedOffsetsEnd();
         latestMillis = index().latestMillis(recovered.blocks(0));
+        total = index().size();
+        recovered.blocks(0).forEach(block -> lastOffset = Math.max(lastOffset, block.lastSequence()));
         index().forEachNumbered((offset, position, portion, headerBytes, bodyBytes, millis, _) -> {
+            lastOffset = Math.max(lastOffset, offset);
             if (offset >= readableEnd) {
                 unrecorded.add(new IndexEntry(offset, position, portion, headerBytes, bodyBytes, millis));
             }
@@ -76,6 +86,30 @@ final class StreamMessages {
         return queue.ready().nextSequence(0);
     }
 
+    /** Returns the offset of the newest message, which retention may have removed, or -1. */
+    long lastOffset() {
+        return lastOffset;
+    }
+
+    long total() {
+        return total;
+    }
+
+    /** Returns the number of messages from an offset on. Between two gaps, the result is an upper bound. */
+    long countFrom(long offset) {
+        long size = queue.ready().size();
+        long before = Math.max(0, offset - firstOffset());
+        long after = Math.max(0, lastOffset + 1 - offset);
+        return after <= size ? after : before <= size ? size - before : size;
+    }
+
+    /** Leaves a gap in the offsets, which the next checkpoint or message makes durable. */
+    void skipTo(long offset) {
+        recordOffsets();
+        queue.ready().skipSequencesTo(0, Math.max(offset, nextOffset() + MIN_GAP));
+        scheduleSync();
+    }
+
     /** Returns the offset below which all offsets are durable. */
     long readableEnd() {
         return readableEnd;
@@ -90,6 +124,8 @@ final class StreamMessages {
     void append(long position, int portion, int headerBytes, int bodyBytes) {
         assert position >= 0 && !PagedIndex.isTransient(position) : "a stream message needs a durable record";
         long offset = queue.ready().takeSequence(0);
+        lastOffset = offset;
+        total++;
         latestMillis = Math.max(latestMillis, queue.clock().millis());
         index().append(offset, position, portion, headerBytes, bodyBytes, latestMillis, null);
         queue.ready().addPagedCount(1);

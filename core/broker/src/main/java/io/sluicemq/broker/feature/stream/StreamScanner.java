@@ -52,6 +52,9 @@ final class StreamScanner {
 
         private Group group;
 
+        /** How many of {@link StreamMessages#total} were before the cursor when it last advanced. */
+        private long passed;
+
         Reader(QueueConsumer consumer, StreamSubscription subscription, Group group) {
             this.group = group;
             this.consumer = consumer;
@@ -84,7 +87,7 @@ final class StreamScanner {
         long offset = switch (subscription.start()) {
             case StreamSubscription.Start.AtOffset start -> start.offset();
             case StreamSubscription.Start.AtNext _ -> stream.nextOffset();
-            case StreamSubscription.Start.AtLast _ -> stream.nextOffset() - 1;
+            case StreamSubscription.Start.AtLast _ -> stream.lastOffset();
             case StreamSubscription.Start.AtTime start when stream.endsBefore(start.epochMillis()) ->
                 stream.nextOffset();
             case StreamSubscription.Start.AtTime start -> {
@@ -93,6 +96,11 @@ final class StreamScanner {
             }
         };
         consumer.cursor().advanceTo(0, Math.max(offset, stream.firstOffset()));
+        recordProgress(reader);
+    }
+
+    private void recordProgress(Reader reader) {
+        reader.passed = stream.total() - stream.countFrom(reader.consumer.cursor().next(0));
     }
 
     void remove(QueueConsumer consumer) {
@@ -200,7 +208,7 @@ final class StreamScanner {
         if (!batch.located()) {
             return 0;
         }
-        skipRemoved(consumer, Math.min(batch.start(), stream.firstOffset()));
+        skipRemoved(reader, Math.min(batch.start(), stream.firstOffset()));
         long deliveredBefore = consumer.delivered();
         int examined = 0;
         long covered = batch.start();
@@ -215,6 +223,7 @@ final class StreamScanner {
         if (cursor.next(0) >= covered) {
             cursor.skipTo(0, batch.next());
         }
+        recordProgress(reader);
         // The credit tells how many messages are needed only if the filters exclude none.
         cursor.setBatch(consumer.delivered() - deliveredBefore < examined ? 2 * examined : 1);
         return examined;
@@ -266,8 +275,12 @@ final class StreamScanner {
         return !paid;
     }
 
-    private void skipRemoved(QueueConsumer consumer, long firstOffset) {
+    private void skipRemoved(Reader reader, long firstOffset) {
+        QueueConsumer consumer = reader.consumer;
         long missed = consumer.cursor().skipTo(0, firstOffset);
+        if (missed > stream.total()) { // the offsets include the gap before an incarnation
+            missed = stream.total() - stream.countFrom(firstOffset) - reader.passed;
+        }
         if (missed > 0) {
             missedMessages += missed;
             queue.services().counters().add(Counter.STREAM_MESSAGES_MISSED, missed);

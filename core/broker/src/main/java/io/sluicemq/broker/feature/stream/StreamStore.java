@@ -245,6 +245,11 @@ final class StreamStore implements QueueStore {
     }
 
     @Override
+    public void beginIncarnation(long incarnation) {
+        messages.skipTo(incarnation);
+    }
+
+    @Override
     public void addTo(QueueSnapshot snapshot) {
         snapshot.keepSequenceNumbers(messages.nextOffset());
     }
@@ -276,6 +281,6 @@ final class StreamStore implements QueueStore {
     @Override
     public StreamView.Position positionOf(QueueConsumer consumer) {
         long offset = Math.max(consumer.cursor().next(0), messages.firstOffset());
-        return new StreamView.Position(offset, Math.max(0, messages.nextOffset() - offset));
+        return new StreamView.Position(offset, messages.countFrom(offset));
     }
 }

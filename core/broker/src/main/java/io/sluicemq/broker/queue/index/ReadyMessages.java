@@ -89,6 +89,11 @@ public final class ReadyMessages {
         return nextSequence.clone();
     }
 
+    /** Leaves the sequence numbers below this one unused. */
+    public void skipSequencesTo(int level, long sequence) {
+        nextSequence[level] = Math.max(nextSequence[level], sequence);
+    }
+
     public long takeSequence(int level) {
         return nextSequence[level]++;
     }

@@ -149,6 +149,9 @@ public interface QueueStore {
         return false;
     }
 
+    /** Continues with sequence numbers that no earlier incarnation has shown to a client, if clients see them. */
+    default void beginIncarnation(long incarnation) {}
+
     /** Completes the queue's part of a checkpoint. */
     default void addTo(QueueSnapshot snapshot) {}
 
