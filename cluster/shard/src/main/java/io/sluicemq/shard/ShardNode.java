@@ -183,6 +183,7 @@ public final class ShardNode implements ShardAdmin, ShardMesh.Verifier {
         own.stale().forEach(name -> all.add("shard " + own.name() + " keeps an unused copy of vhost '" + name + "': "
                 + remedyForUnused(own, name)));
         addMissingLinks(own, all);
+        addKeptCopies(own, all);
         return all.size() <= MAX_LISTED
                 ? all
                 : Stream.concat(all.stream().limit(MAX_LISTED), Stream.of((all.size() - MAX_LISTED) + " more"))
@@ -193,6 +194,18 @@ public final class ShardNode implements ShardAdmin, ShardMesh.Verifier {
         return own.catalog().placements().containsKey(name)
                 ? "'sluicemq shard accept " + own.name() + "' deletes it"
                 : "'sluicemq shard recover' adds it to the catalog";
+    }
+
+    private void addKeptCopies(LocalShard own, List<String> problems) {
+        Map<String, ShardStatus> statuses = catalog.statuses();
+        statuses.forEach((shard, holder) -> holder.uncopied().forEach(name -> {
+            if (own.catalog().placements().get(name) instanceof Placement placement && placement.shard().equals(shard)
+                    && statuses.get(own.name()) instanceof ShardStatus status && status.keepsMoved(name, placement)) {
+                problems.add(
+                        "shard " + own.name() + " keeps its copy of vhost '" + name + "' until the standby of shard "
+                                + shard + " has one");
+            }
+        }));
     }
 
     private void addMissingLinks(LocalShard own, List<String> problems) {
@@ -305,6 +318,8 @@ public final class ShardNode implements ShardAdmin, ShardMesh.Verifier {
             applied.add("shards.members");
         } else if (differs(configured)) {
             applied.add("shards.members (not applied: reload the catalog shard, " + before.catalog().shard() + ")");
+        } else if (!addresses(before.list()).equals(addresses(configured))) {
+            applied.add("shards.members");
         }
     }
 

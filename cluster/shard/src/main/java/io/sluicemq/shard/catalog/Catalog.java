@@ -142,6 +142,18 @@ public record Catalog(
         return next;
     }
 
+    /** Takes the URLs of the members that a configuration lists. */
+    Catalog withAddresses(List<ShardList.Shard> configured) {
+        List<ShardList.Shard> next = members.stream()
+                .map(old -> configured.stream().filter(each -> each.name().equals(old.name())).findFirst()
+                        .map(each -> new ShardList.Shard(old.name(), each.urls(), each.clientUrls(), old.draining()))
+                        .orElse(old))
+                .toList();
+        return next.equals(members)
+                ? this
+                : new Catalog(id, revision, shard, next, placements, deletions, settings, users, versions);
+    }
+
     public Catalog withDraining(String name, boolean draining) {
         ShardList.Shard old = member(name);
         List<ShardList.Shard> next = new ArrayList<>(members);

@@ -55,18 +55,24 @@ public record CatalogOperations(CatalogReplica replica) {
                     .filter(each -> !each.equals(catalog.shard()) && !statuses.containsKey(each)).toList();
             require(force || absent.isEmpty(), "the shards " + absent + " are not connected and may have a newer"
                     + " catalog: start them, or add --force if they are lost");
-            // The new epochs must exceed those that the lost revisions have assigned.
-            long highest = statuses.values().stream().flatMap(each -> each.copies().values().stream())
-                    .mapToLong(copy -> Math.max(copy.epoch(), copy.move()))
-                    .reduce(catalog.revision().number(), Math::max);
-            Catalog next = catalog
-                    .withRevision(new CatalogRevision(catalog.revision().generation(), highest, "", "", Map.of()));
-            for (String name : statuses.values().stream().flatMap(each -> each.copies().keySet().stream()).distinct()
-                    .toList()) {
-                next = rebuild(next, name);
-            }
-            return next;
+            return rebuildPlacements(catalog);
         });
+    }
+
+    /** Returns the first catalog of a new generation, according to the copies of the connected shards. */
+    Catalog rebuildPlacements(Catalog catalog) {
+        Map<String, ShardStatus> statuses = replica.statuses();
+        // The new epochs must exceed those that the lost revisions have assigned.
+        long highest = statuses.values().stream().flatMap(each -> each.copies().values().stream())
+                .mapToLong(copy -> Math.max(copy.epoch(), copy.move()))
+                .reduce(catalog.revision().number(), Math::max);
+        Catalog next = catalog
+                .withRevision(new CatalogRevision(catalog.revision().generation(), highest, "", "", Map.of()));
+        for (String name : statuses.values().stream().flatMap(each -> each.copies().keySet().stream()).distinct()
+                .toList()) {
+            next = rebuild(next, name);
+        }
+        return next;
     }
 
     /** Places a virtual host at its newest copy, unless its placement may be right. */

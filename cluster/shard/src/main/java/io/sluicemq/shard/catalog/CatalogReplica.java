@@ -66,6 +66,24 @@ public final class CatalogReplica implements PlacementView {
             return Map.of();
         }
 
+        /** Returns the members whose URLs replace those of the catalog, which may be another site's. */
+        default List<ShardList.Shard> siteAddresses() {
+            return List.of();
+        }
+
+        /** See {@link ShardStatus#uncopied}. */
+        default List<String> uncopied(Map<String, VirtualHostCopy> copies) {
+            return List.of();
+        }
+
+        /** See {@link ShardStatus#promoted}. */
+        default boolean isPromoted() {
+            return false;
+        }
+
+        /** Durably ends {@link #isPromoted}. */
+        default void onPlacementsRenewed() {}
+
         /** Adds the configured settings, users and virtual hosts to the first revision. */
         Catalog initialize(Catalog empty);
 
@@ -94,6 +112,9 @@ public final class CatalogReplica implements PlacementView {
     private boolean applying;
     private boolean backingOff;
 
+    /** Whether {@link Host#siteAddresses} have changed the catalog since its revision. */
+    private boolean readdressed;
+
     /**
      * Registers with the network, which must not have started.
      *
@@ -109,6 +130,7 @@ public final class CatalogReplica implements PlacementView {
         this.executor = executor;
         this.delayed = delayed;
         this.startId = startId;
+        applySiteAddresses();
         this.publisher = new EditPublisher(this, host, delayed);
         for (Placement placement : stored.catalog().placements().values()) {
             if (stored.restarted() && placement.move() instanceof Placement.Move move) {
@@ -117,7 +139,8 @@ public final class CatalogReplica implements PlacementView {
         }
         network.serve(FETCH, (_, _) -> submit(() -> CatalogJson.encode(state.catalog())));
         network.serve(WRITE,
-                (_, body) -> submit(() -> CatalogJson.encode(write(CatalogJson.decode(body, Catalog.class)))));
+                (_, body) -> submit(() -> CatalogJson
+                        .encode(write(CatalogJson.decode(body, Catalog.class).withAddresses(host.siteAddresses())))));
         network.serve(STATUS, (shard, body) -> submit(() -> {
             ShardStatus status = CatalogJson.decode(body, ShardStatus.class);
             peers.computeIfAbsent(shard, Peer::new).status = status;
@@ -134,6 +157,14 @@ public final class CatalogReplica implements PlacementView {
                 run(() -> peers.remove(shard));
             }
         });
+    }
+
+    private void applySiteAddresses() {
+        Catalog local = state.catalog().withAddresses(host.siteAddresses());
+        if (!local.members().equals(state.catalog().members())) {
+            state = state.withCatalog(local, state.catalogLost());
+            readdressed = true;
+        }
     }
 
     /** Applies the stored state. */
@@ -293,6 +324,7 @@ public final class CatalogReplica implements PlacementView {
     /** Replaces the list of a shard that has not joined, and completes with whether it has done so. */
     public CompletableFuture<Boolean> configure(ShardList configured) {
         return submit(() -> {
+            applySiteAddresses();
             if (!state.joined()) {
                 state = LocalShard.initial(configured).withCopies(state.copies());
             }
@@ -312,12 +344,13 @@ public final class CatalogReplica implements PlacementView {
 
     /** Starts a new generation on this shard, with the result of {@code rebuild}. */
     CompletableFuture<Catalog> startGeneration(UnaryOperator<Catalog> rebuild) {
-        return submit(() -> {
-            Catalog next = rebuild.apply(state.catalog()).withShard(state.name());
-            store(state.withConfirmed(true).withCatalog(revise(next, 1), false));
-            unheardTargets.clear();
-            return state.catalog();
-        });
+        return submit(() -> storeGeneration(rebuild.apply(state.catalog())));
+    }
+
+    private Catalog storeGeneration(Catalog next) {
+        store(state.withConfirmed(true).withCatalog(revise(next.withShard(state.name()), 1), false));
+        unheardTargets.clear();
+        return state.catalog();
     }
 
     private void requireAvailable() {
@@ -371,13 +404,19 @@ public final class CatalogReplica implements PlacementView {
             if (other.revision().generation() == own.generation()) {
                 lost |= other.revision().divergesFrom(own) || (state.catalogLost() && !state.holdsCatalog());
             }
-            store(state.withCatalog(other, lost));
+            store(state.withCatalog(other.withAddresses(host.siteAddresses()), lost));
         }
     }
 
     private void store(LocalShard next) {
+        // An unconfirmed shard may receive a generation from before its promotion.
+        boolean renews = host.isPromoted() && next.confirmed()
+                && next.catalog().revision().generation() > state.catalog().revision().generation();
         host.store(next);
         state = next;
+        if (renews) {
+            host.onPlacementsRenewed();
+        }
     }
 
     void run(Runnable task) {
@@ -424,6 +463,7 @@ public final class CatalogReplica implements PlacementView {
             attempt(() -> {
                 fetchIfBehind();
                 confirm();
+                renewAfterPromotion();
                 recordCreated();
                 apply();
             });
@@ -448,7 +488,8 @@ public final class CatalogReplica implements PlacementView {
                 applied instanceof LocalShard inEffect && inEffect.confirmed()
                         ? inEffect.catalog().revision()
                         : CatalogRevision.NONE,
-                state.confirmed(), state.restarted(), state.catalogLost(), state.copies(), host.links(), failure));
+                state.confirmed(), state.restarted(), state.catalogLost(), state.copies(), host.links(),
+                host.uncopied(state.copies()), host.isPromoted(), failure));
         return Collections.unmodifiableMap(all);
     }
 
@@ -496,6 +537,17 @@ public final class CatalogReplica implements PlacementView {
                         || 2 * restarted.size() > state.catalog().members().size()));
     }
 
+    /** The standbys of the shards have different recovery points, so the placements may not match their copies. */
+    private void renewAfterPromotion() {
+        Map<String, ShardStatus> all = collectStatuses();
+        if (state.holdsCatalog() && all.values().stream().anyMatch(ShardStatus::promoted)
+                && all.keySet().containsAll(state.catalog().memberNames()) && all.values().stream()
+                        .allMatch(each -> each.confirmed() && each.stored().equals(state.catalog().revision()))) {
+            statuses = all;
+            storeGeneration(new CatalogOperations(this).rebuildPlacements(state.catalog()));
+        }
+    }
+
     /** A shard serves a new virtual host only after this revision, so no directory ever creates it a second time. */
     private void recordCreated() {
         if (!state.holdsCatalog() || !state.confirmed() || state.catalogLost() || isBehind()) {
@@ -514,8 +566,9 @@ public final class CatalogReplica implements PlacementView {
                 next = next.withPlacement(each.getKey(), placement.asCreated());
             }
         }
-        if (!next.equals(state.catalog())) {
+        if (!next.equals(state.catalog()) || (readdressed && unheardTargets.isEmpty())) {
             store(state.withCatalog(revise(next, 0), false));
+            readdressed = false;
         }
     }
 

@@ -38,7 +38,7 @@ import org.slf4j.LoggerFactory;
  *
  * <p>Invariants: the target commits a move only when its copy is durable, and the source completes an export only from a
  * copy that is durably frozen. A frozen copy is activated only after the catalog has ended the move in its favor, and is deleted
- * only after the holder has reported its own copy.
+ * only after the holder has reported that it and its standby have their own.
  */
 public final class MoveCoordinator {
     private static final Logger LOG = LoggerFactory.getLogger(MoveCoordinator.class);
@@ -256,7 +256,7 @@ public final class MoveCoordinator {
             }
         } else if (copy.state() == State.PARTIAL
                 || (replica.statuses().get(placement.shard()) instanceof ShardStatus holder
-                        && holder.holds(name, placement))) {
+                        && holder.holds(name, placement) && !holder.uncopied().contains(name))) {
             step(name, () -> store.delete(name));
         }
     }

@@ -187,6 +187,11 @@ public final class MoveOperations implements MoveAdmin {
                         .thenAccept(text -> remaining.add("vhost '" + name + "' " + text));
             }
             return described.thenApply(_ -> {
+                catalog.placements().forEach((name, placement) -> {
+                    if (MoveRules.awaitsStandby(name, placement, shard, replica.statuses())) {
+                        remaining.add("vhost '" + name + "' waits for the standby of shard " + placement.shard());
+                    }
+                });
                 if (catalog.shard().equals(shard)) {
                     remaining.add("the catalog, which moves last");
                 }

@@ -56,6 +56,9 @@ final class MoveRules {
                 && old.state() == VirtualHostCopy.State.ACTIVE) {
             return "shard " + target + " has an unused copy of it, which 'sluicemq shard accept " + target
                     + "' deletes";
+        } else if (awaitsStandby(name, placement, target, statuses)) {
+            return "shard " + target + " keeps its earlier copy until the standby of shard " + placement.shard()
+                    + " has the virtual host";
         }
         if (absentShard(catalog, statuses) instanceof String refusal) {
             return refusal;
@@ -67,6 +70,12 @@ final class MoveRules {
                 ? null
                 : "the configuration of shard " + target + " lacks its bridges or federations "
                         + String.join(", ", links);
+    }
+
+    /** Whether a shard must keep the copy from which a virtual host has moved, for the loss of the site. */
+    static boolean awaitsStandby(String name, Placement placement, String shard, Map<String, ShardStatus> statuses) {
+        return statuses.get(shard) instanceof ShardStatus former && former.keepsMoved(name, placement)
+                && statuses.get(placement.shard()) instanceof ShardStatus holder && holder.uncopied().contains(name);
     }
 
     /** Any shard may later have to tell a restored source of the move. Returns why one could not, or null. */
