@@ -224,7 +224,7 @@ def check_standby(install):
 
     source = start_site("source")
     send(source)
-    standby = start_site("standby", sources=[f"{source.address}:7680"])
+    standby = start_site("standby", initialRole="standby", sources=[f"{source.address}:7680"])
     check("the Service for the standby includes a fenced pod",
           source.release.get("service", "sluicemq-standby")["spec"]["publishNotReadyAddresses"])
     source.execute("sluicemq", "fence")

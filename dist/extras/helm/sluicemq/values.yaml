@@ -28,8 +28,10 @@ standby:
   service:
     type: ClusterIP
     annotations: {}
-  # The other site's address for each shard, such as [mq.a.example:7680]. If set, each shard runs one pod as its standby.
+  # The other site's address for each shard, such as [mq.a.example:7680]. Set it at both sites.
   sources: []
+  # The role of empty volumes: live at the first site, and standby at the second. It does not change with a switch.
+  initialRole: live
 
 # The messaging ports, for clients.
 service:

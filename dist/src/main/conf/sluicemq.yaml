@@ -941,10 +941,13 @@ federations:
 standby:
   # Address on which a broker listens for its standby. Any but a loopback address requires `tls`.
   #host: "127.0.0.1"
-  # Port on which a broker listens for its standby. It can only be read from.
+  # Port on which a broker listens for its standby, and for a promoted one that fences it.
   #port: 7680
-  # Addresses from which `sluicemq standby` copies: the other site's broker, or all nodes of its cluster.
+  # The other site's broker, or all nodes of its cluster. A standby copies from them, and a broker asks them
+  # whether it has a successor.
   #sources: []
+  # Role of an empty data directory if no broker answers at `sources`. Set `standby` at the second site.
+  #initial-role: live
   # Maximum bytes per second that a broker sends to all its standbys.
   #rate: 100MiB
   # If present, the sites communicate over mutual TLS.

@@ -31,11 +31,6 @@ app.kubernetes.io/name: sluicemq, app.kubernetes.io/instance: {{ quote .Release.
 {{- end -}}
 {{- end }}
 
-{{/* The pods of one shard. A standby is one process, also if it becomes a cluster after its promotion. */}}
-{{- define "sluicemq.pods" -}}
-{{ if .Values.standby.sources }}1{{ else }}{{ .Values.replicas }}{{ end }}
-{{- end }}
-
 {{- define "sluicemq.port" -}}
 {{ if .Values.tlsSecret }}5671{{ else }}5672{{ end }}
 {{- end }}
@@ -95,6 +90,7 @@ standby:
   tls: { {{ include "sluicemq.keyPair" . }}, ca: /etc/sluicemq-secrets/{{ . }}/ca.crt }
   {{- if lt $shard (len $values.standby.sources) }}
   sources: [{{ index $values.standby.sources $shard | quote }}]
+  initial-role: {{ $values.standby.initialRole }}
   {{- end }}
 {{- end }}
 {{- if gt (int $values.replicas) 1 }}

@@ -70,7 +70,7 @@ metadata:
   labels: { {{ $labels }} }
 spec:
   serviceName: {{ include "sluicemq.name" $ }}-nodes
-  replicas: {{ include "sluicemq.pods" $ }}
+  replicas: {{ $.Values.replicas }}
   # A node is not ready without a majority.
   podManagementPolicy: Parallel
   selector:
@@ -107,9 +107,6 @@ spec:
       containers:
         - name: sluicemq
           image: {{ quote $image }}
-          {{- if and $.Values.standby.sources (not $.Values.maintenance) }}
-          args: [standby, --config, /etc/sluicemq/sluicemq.yaml]
-          {{- end }}
           env:
             - {name: SLUICEMQ__DATA, value: {{ $data }}}
             - {name: SLUICEMQ_USER, value: admin}

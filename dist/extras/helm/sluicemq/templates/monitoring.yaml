@@ -37,7 +37,7 @@ spec:
 {{- range .rules }}
 {{- /* A pod that cannot be scheduled is not a target, so only the number of targets reveals it. */}}
 {{- if eq .alert "SluiceMQTargetsMissing" }}
-{{- $_ := set . "expr" (printf "count by (job) (up) < %d or absent(up)" (mul (include "sluicemq.pods" $) $.Values.shards)) }}
+{{- $_ := set . "expr" (printf "count by (job) (up) < %d or absent(up)" (mul $.Values.replicas $.Values.shards)) }}
 {{- end }}
 {{- /* Each selector gets this release's job, so that two releases do not repeat each other's alerts. */}}
 {{- $_ := set . "expr" (regexReplaceAll `\b((?:sluicemq|jvm|process)_\w+|up)\b(?:\{([^}]*)\})?` .expr (printf `${1}{job="%s",${2}}` $job)) }}

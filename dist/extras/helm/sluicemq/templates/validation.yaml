@@ -22,6 +22,9 @@
 {{- if and .Values.tlsSecret .Values.monitoring.enabled (not .Values.monitoring.tlsConfig) }}
 {{- fail "monitoring with tlsSecret needs monitoring.tlsConfig, with a serverName from the certificate" }}
 {{- end }}
+{{- if and (eq .Values.standby.initialRole "standby") (not .Values.standby.sources) }}
+{{- fail "standby.initialRole 'standby' needs standby.sources" }}
+{{- end }}
 {{- with .Values.standby.sources }}
 {{- if or (not $.Values.standby.secret) (ne (len .) (int $.Values.shards)) }}
 {{- fail "standby.sources needs standby.secret, and one address for each shard" }}

@@ -1,7 +1,9 @@
 package io.sluicemq.cluster;
 
+import io.sluicemq.cluster.net.NodeNetwork;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.HashMap;
 import java.util.Map;
 import java.util.Objects;
 import javax.net.ssl.X509ExtendedKeyManager;
@@ -36,6 +38,13 @@ public record ClusterOptions(
 
     NodeAddress ownAddress() {
         return Objects.requireNonNull(nodes.get(node), "this node's address");
+    }
+
+    NodeNetwork.Settings networkSettings() {
+        Map<String, NodeNetwork.Route> routes = new HashMap<>();
+        nodes.forEach(
+                (name, each) -> routes.put(name, new NodeNetwork.Route(each.host(), each.port(), each.transferPort())));
+        return new NodeNetwork.Settings(routes, tls == null ? null : tls.keys(), tls == null ? null : tls.trust());
     }
 
     /** A node's ports for consensus, for requests and file transfer, and for forwarded clients. */

@@ -6,7 +6,6 @@ import io.sluicemq.api.admin.ClusterStatus;
 import io.sluicemq.api.admin.ClusterStatus.NodeState;
 import io.sluicemq.api.admin.ClusterUnavailableException;
 import io.sluicemq.base.LogEvent;
-import io.sluicemq.cluster.ClusterOptions.MutualTls;
 import io.sluicemq.cluster.ClusterOptions.NodeAddress;
 import io.sluicemq.cluster.health.HealthLimits;
 import io.sluicemq.cluster.net.NodeConnection;
@@ -159,6 +158,7 @@ public final class RatisCluster implements Cluster {
                 }
                 yield listener.onRequest(payload);
             }
+            case COMPARE_SITES -> throw new IOException("this is not the port for a standby");
             case NOTIFY -> {
                 listener.onNotification(payload);
                 yield new byte[0];
@@ -284,18 +284,12 @@ public final class RatisCluster implements Cluster {
 
     @Override
     public synchronized void reload(ClusterOptions changed) {
-        Map<String, NodeNetwork.Route> routes = new HashMap<>();
-        changed.nodes()
-                .forEach((node, address) -> routes.put(
-                        node, new NodeNetwork.Route(address.host(), address.port(), address.transferPort())));
-        MutualTls tls = changed.tls();
-        network.configure(
-                new NodeNetwork.Settings(routes, tls == null ? null : tls.keys(), tls == null ? null : tls.trust()));
+        network.configure(changed.networkSettings());
         if (local.raft() instanceof RaftMember raft) {
             raft.maintainConnections();
         }
         options = changed;
-        monitor.watch(closed.get() ? Set.of() : routes.keySet());
+        monitor.watch(closed.get() ? Set.of() : changed.nodes().keySet());
     }
 
     @Override

@@ -1,6 +1,8 @@
 package io.sluicemq.datadir;
 
 import io.sluicemq.base.FileErrorFormatter;
+import io.sluicemq.cluster.standby.SiteHistory;
+import io.sluicemq.metadata.config.SiteConfiguration;
 import io.sluicemq.metadata.config.stored.StoredSettings;
 import io.sluicemq.metadata.config.user.UserConfigKeys;
 import io.sluicemq.shard.catalog.LocalShard;
@@ -36,8 +38,8 @@ import org.slf4j.LoggerFactory;
  * log/              the journal
  * sluicemq.journal  empty; shows that a journal was created, so that a lost one is not mistaken for a new one
  * cluster/          a cluster member's identity and Raft log
- * sluicemq.site     the runs of a broker that has a standby, and its fence
- * standby/          a standby's copy of another site
+ * sluicemq.site     the role, the incarnation and the runs of a broker that has a standby
+ * standby/          a standby's copy of another site; the directory has that role while standby/log exists
  * former-site-N/    the data that the directory had before it became a standby's
  * quarantine/       segments in which the broker found corruption
  * repair-N/         the report and the original files of a journal repair
@@ -56,11 +58,15 @@ public final class DataDirectory implements AutoCloseable {
 
     public static final String JOURNAL_DIRECTORY = "log";
     public static final String STANDBY_DIRECTORY = "standby";
-    public static final String SITE_FILE = "sluicemq.site";
+    public static final String SITE_FILE = SiteHistory.FILE;
 
     /** The files that a standby copies besides the journal. */
     public static final List<String> STANDBY_DOCUMENTS =
             List.of(StoredSettings.FILE, UserConfigKeys.DEFAULT_USERS_FILE, LocalShard.FILE);
+
+    /** The documents of a snapshot. */
+    public static final List<String> SNAPSHOT_DOCUMENTS =
+            Stream.concat(STANDBY_DOCUMENTS.stream(), Stream.of(SiteConfiguration.DOCUMENT)).toList();
 
     private static final Logger LOG = LoggerFactory.getLogger(DataDirectory.class);
 

@@ -69,7 +69,7 @@ final class BrokerRuntime {
     private @Nullable MetadataRuntime metadata;
     private @Nullable ConfigReloader reloader;
     /** Null for a single broker. */
-    private @Nullable ClusterNode node;
+    private volatile @Nullable ClusterNode node;
     /** Null on a cluster node that does not lead. */
     private volatile @Nullable EngineRuntime serving;
 
@@ -111,9 +111,10 @@ final class BrokerRuntime {
             data = config.data() == null ? DataDirectory.createTemporary() : DataDirectory.open(config.data());
             if (DataDirectory.isStandby(data.path())) {
                 throw new StartupException("data directory " + data.path() + " belongs to a standby; run"
-                        + " 'sluicemq standby', or 'sluicemq promote' first", null);
+                        + " 'sluicemq serve' with standby.sources, or 'sluicemq promote' first", null);
             }
             openMetadata();
+            site.source().startComparing();
             if (started.cluster() == null) {
                 openSingleBroker(effectiveConfig(), hook);
             } else {
@@ -232,6 +233,7 @@ final class BrokerRuntime {
         } else {
             listeners().values().forEach(each -> OpenListeners.serve(each, engine));
         }
+        site.source().onStarted();
         openManagement(engine.operations(), server);
     }
 
@@ -316,6 +318,10 @@ final class BrokerRuntime {
 
     ServerConfig config() {
         return started.config();
+    }
+
+    boolean isShard() {
+        return started.shards() != null;
     }
 
     boolean isStopped() {

@@ -109,6 +109,7 @@ final class EpochRunner {
             if (!runtime.site().isFenced()) {
                 router.serve(engine);
             }
+            runtime.site().source().onStarted();
             LogEvent.LEADER_SERVING.log(LOG, "Serving clients as the leader; promotion took {} ms",
                     TimeUnit.NANOSECONDS.toMillis(System.nanoTime() - startNanos));
             String reason = finished.join();

@@ -147,9 +147,10 @@ final class LocalServerAdmin implements ServerAdmin {
     }
 
     @Override
-    public void setFenced(AdminCaller actor, boolean fenced) {
-        broker.site().setFenced(fenced);
-        AuditLogger.logChange(LogEvent.ADMIN_ACTION, actor.toString(), fenced ? "fenced the site" : "lifted the fence");
+    public void setFenced(AdminCaller actor, boolean fenced, boolean force) {
+        broker.site().setFenced(fenced, force);
+        AuditLogger.logChange(LogEvent.ADMIN_ACTION, actor.toString(),
+                (fenced ? "fenced the site" : "lifted the fence") + (force ? " by force" : ""));
     }
 
     @Override

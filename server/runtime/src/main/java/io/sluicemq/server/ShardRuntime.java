@@ -7,7 +7,9 @@ import io.sluicemq.api.link.LinkConfig;
 import io.sluicemq.api.placement.VirtualHostCopy;
 import io.sluicemq.api.placement.VirtualHostStore;
 import io.sluicemq.api.shard.Placement;
+import io.sluicemq.api.shard.ShardList;
 import io.sluicemq.api.shard.ShardUnavailableException;
+import io.sluicemq.cluster.standby.SiteState;
 import io.sluicemq.metadata.config.ServerConfig;
 import io.sluicemq.metadata.config.ShardsConfig;
 import io.sluicemq.metadata.config.declaration.DeclaredTopology;
@@ -21,6 +23,7 @@ import io.sluicemq.shard.catalog.CatalogEdit;
 import io.sluicemq.shard.catalog.CatalogReplica;
 import io.sluicemq.shard.catalog.LocalShard;
 import io.sluicemq.shard.control.ShardMesh;
+import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.HashMap;
 import java.util.List;
@@ -56,6 +59,13 @@ final class ShardRuntime implements CatalogReplica.Host, CatalogAccess {
     private final Object storeLock = new Object();
     private volatile ShardsConfig config;
     private volatile boolean stopped;
+    private volatile List<ShardList.Shard> configuredMembers;
+
+    /** By virtual host, since when its copy is known to be durable. Used only by the catalog's thread. */
+    private final Map<String, DurableCopy> durableSince = new HashMap<>();
+
+    private record DurableCopy(long epoch, long nanos) {}
+
     private final AtomicBoolean readinessDue = new AtomicBoolean();
     /** Used only by the reconciler's thread. */
     private @Nullable LocalShard lastApplied;
@@ -66,6 +76,7 @@ final class ShardRuntime implements CatalogReplica.Host, CatalogAccess {
         this.runtime = runtime;
         this.engine = engine;
         this.config = config;
+        this.configuredMembers = config.list().shards();
         this.virtualHosts = engine.engine().virtualHostStore(ShardRuntime::startThread);
         this.documents = runtime.metadata().shardDocuments();
         this.node = new ShardNode(documents.open(runtime.metadata().readShard(config.list())), this,
@@ -128,6 +139,7 @@ final class ShardRuntime implements CatalogReplica.Host, CatalogAccess {
 
     /** Applies a reloaded section, and adds the changed keys to {@code applied}. */
     void reload(ShardsConfig next, List<String> applied) {
+        configuredMembers = next.list().shards();
         node.reloadMembers(next.list(), applied);
         node.warnIfDifferent(next.list());
         config = next;
@@ -228,6 +240,39 @@ final class ShardRuntime implements CatalogReplica.Host, CatalogAccess {
     @Override
     public Map<String, VirtualHostCopy> copies() {
         return virtualHosts.copies();
+    }
+
+    @Override
+    public List<ShardList.Shard> siteAddresses() {
+        return runtime.site().hasStandby() ? configuredMembers : List.of();
+    }
+
+    @Override
+    public List<String> uncopied(Map<String, VirtualHostCopy> copies) {
+        if (!runtime.site().hasStandby()) {
+            return List.of();
+        }
+        durableSince.entrySet().removeIf(each -> !(copies.get(each.getKey()) instanceof VirtualHostCopy copy)
+                || copy.epoch() != each.getValue().epoch);
+        List<String> uncopied = new ArrayList<>();
+        copies.forEach((name, copy) -> {
+            if (copy.state() == VirtualHostCopy.State.PARTIAL || !runtime.site().source().isCopied(
+                    durableSince.computeIfAbsent(name, _ -> new DurableCopy(copy.epoch(), System.nanoTime())).nanos)) {
+                uncopied.add(name);
+            }
+        });
+        return uncopied;
+    }
+
+    @Override
+    public boolean isPromoted() {
+        return runtime.site().source().state().renewal() == SiteState.Renewal.PLACEMENTS;
+    }
+
+    @Override
+    public void onPlacementsRenewed() {
+        requireRunning();
+        runtime.site().source().onPlacementsRenewed();
     }
 
     @Override

@@ -1,12 +1,18 @@
 package io.sluicemq.server;
 
+import io.sluicemq.adminapi.ApiJson;
+import io.sluicemq.base.LogEvent;
 import io.sluicemq.base.Loop;
+import io.sluicemq.base.option.ConfigValues;
 import io.sluicemq.broker.engine.BrokerEngine;
 import io.sluicemq.cluster.standby.SiteHistory;
 import io.sluicemq.cluster.standby.SiteSnapshot;
+import io.sluicemq.cluster.standby.SiteState;
 import io.sluicemq.cluster.standby.SourceSite;
 import io.sluicemq.datadir.DataDirectory;
+import io.sluicemq.metadata.config.SiteConfiguration;
 import io.sluicemq.metadata.config.StandbyConfig;
+import io.sluicemq.metadata.config.stored.StoredSettings;
 import io.sluicemq.metadata.store.DocumentStore;
 import io.sluicemq.store.Journal;
 import io.sluicemq.store.replica.Epoch;
@@ -15,12 +21,17 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
+import java.util.Map;
 import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
 import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /** Connects a broker process to its {@link SourceSite}. Thread-safe. */
 final class SiteRuntime implements SourceSite.SiteDocuments {
+
+    private static final Logger LOG = LoggerFactory.getLogger(SiteRuntime.class);
 
     /** The time for one attempt of a fence to save transient messages. It is below the timeout of a request. */
     private static final Duration SAVE_LIMIT = Duration.ofSeconds(15);
@@ -28,6 +39,10 @@ final class SiteRuntime implements SourceSite.SiteDocuments {
     private final BrokerRuntime runtime;
     private final @Nullable StandbyConfig config;
     private final SourceSite source;
+    private volatile @Nullable EncodedConfiguration encoded;
+
+    /** Every snapshot needs the digests, whose inputs rarely change. */
+    private record EncodedConfiguration(ConfigValues file, StoredSettings stored, byte[] content) {}
 
     SiteRuntime(BrokerRuntime runtime, @Nullable StandbyConfig config) {
         this.runtime = runtime;
@@ -37,6 +52,10 @@ final class SiteRuntime implements SourceSite.SiteDocuments {
 
     SourceSite source() {
         return source;
+    }
+
+    boolean hasStandby() {
+        return config != null;
     }
 
     void listen() {
@@ -86,18 +105,18 @@ final class SiteRuntime implements SourceSite.SiteDocuments {
         }
         try {
             return SiteHistory.parse(runtime.node().orElseThrow().cluster().documents().get(DataDirectory.SITE_FILE))
-                    .isFenced();
+                    .state().isFenced();
         } catch (IOException e) {
             return true; // no node can lead with this document
         }
     }
 
     /** After a lifted fence, a cluster serves again with its next engine, and a single broker after a restart. */
-    void setFenced(boolean fenced) {
+    void setFenced(boolean fenced, boolean force) {
         runtime.requireServing();
         if (fenced) {
-            source.fence();
-        } else if (source.liftFence()) {
+            source.fence(force);
+        } else if (source.liftFence(force)) {
             runtime.node().ifPresent(node -> node.cluster().stepDown("the fence was lifted"));
         }
     }
@@ -108,11 +127,37 @@ final class SiteRuntime implements SourceSite.SiteDocuments {
     }
 
     @Override
+    public SiteState replicatedState() {
+        try {
+            return SiteHistory.parse(runtime.node().map(ClusterNode::documents).orElse(Map.of())
+                    .get(DataDirectory.SITE_FILE)).state();
+        } catch (IOException e) {
+            return SiteState.INITIAL; // each attempt to lead reports this
+        }
+    }
+
+    @Override
     public byte[] pack() throws IOException {
-        return SiteSnapshot.pack(DataDirectory.STANDBY_DOCUMENTS, this::read);
+        return SiteSnapshot.pack(DataDirectory.SNAPSHOT_DOCUMENTS, this::read);
+    }
+
+    private byte[] configuration() {
+        ConfigValues file = runtime.reloader().settings();
+        StoredSettings stored = runtime.settings().current().stored();
+        if (encoded instanceof EncodedConfiguration last && last.file.equals(file) && last.stored.equals(stored)) {
+            return last.content;
+        }
+        // A leader's own file may be outdated. The shared keys of a shard are in its catalog, which the standby copies.
+        boolean replicated = runtime.node().isPresent() && !runtime.isShard();
+        byte[] content = SiteConfiguration.of(file, replicated ? stored.configuration() : ApiJson.object()).encode();
+        encoded = new EncodedConfiguration(file, stored, content);
+        return content;
     }
 
     private byte @Nullable [] read(String name) throws IOException {
+        if (name.equals(SiteConfiguration.DOCUMENT)) {
+            return configuration();
+        }
         return name.equals(DocumentStore.USERS) && runtime.node().isEmpty()
                 && runtime.config().usersFile() instanceof Path file && Files.exists(file)
                         ? Files.readAllBytes(file)
@@ -158,6 +203,31 @@ final class SiteRuntime implements SourceSite.SiteDocuments {
             // A standby does not copy a checkpoint again that has the position of its own.
             engine.await(BrokerEngine::checkpointAtNewPosition, "writing a checkpoint");
             return unsaved;
+        }
+
+        @Override
+        public boolean beginIncarnation(long incarnation, boolean afterLoss) {
+            engine.await(each -> each.beginIncarnation(incarnation, afterLoss), "starting the incarnation");
+            if (!afterLoss) {
+                return false;
+            }
+            LogEvent.INCARNATION_STARTED.log(LOG, "Started incarnation {} after an unplanned switch: links may forward"
+                    + " duplicates, and the offsets of streams have a gap", incarnation);
+            engine.await(_ -> engine.links().releaseAfterPromotion(), "releasing the in-doubt messages");
+            try {
+                for (int i = 0; i < 2; i++) { // recovery may have to use the older of two checkpoints
+                    engine.await(BrokerEngine::checkpointAtNewPosition, "writing a checkpoint");
+                }
+                return true;
+            } catch (IllegalStateException e) { // a broker must start on a full disk, so that consumers can free space
+                LogEvent.INCARNATION_STARTED.log(LOG, "The next start repeats this step: {}", e.getMessage());
+                return false;
+            }
+        }
+
+        @Override
+        public void onCopied() {
+            engine.shards().ifPresent(each -> each.catalog().onCopiesChanged());
         }
     }
 }

@@ -13,6 +13,7 @@ import io.sluicemq.metadata.config.ServerConfigKeys;
 import io.sluicemq.metadata.config.format.ConfigException;
 import io.sluicemq.metadata.config.listener.HttpConfigKeys;
 import io.sluicemq.transport.SocketIoBackend;
+import java.io.IOException;
 import java.io.PrintWriter;
 import java.lang.management.ManagementFactory;
 import java.nio.file.Path;
@@ -49,9 +50,18 @@ public final class StandaloneServer {
     private final PrintWriter out;
     private final PrintWriter err;
     private final @Nullable StartupHook hook;
+    private final StandbyPhase standby;
     private volatile boolean crashed;
 
-    private StandaloneServer(ServeOptions options, @Nullable StartupHook hook, PrintWriter out, PrintWriter err) {
+    /** Precedes the broker if the configuration names another site. */
+    public interface StandbyPhase {
+        /** Returns when the data directory is a broker's, which for a standby is after its promotion. */
+        void run(ReloadableConfig.LoadedConfig loaded) throws ConfigException, IOException;
+    }
+
+    private StandaloneServer(ServeOptions options, @Nullable StartupHook hook, StandbyPhase standby, PrintWriter out,
+            PrintWriter err) {
+        this.standby = standby;
         this.hook = hook;
         this.options = options;
         this.out = out;
@@ -71,9 +81,15 @@ public final class StandaloneServer {
 
     /** Like {@link #run(ServeOptions, PrintWriter, PrintWriter)}, with an optional hook. */
     public static int run(ServeOptions options, @Nullable StartupHook hook, PrintWriter out, PrintWriter err) {
+        return run(options, hook, _ -> {}, out, err);
+    }
+
+    /** Like {@link #run(ServeOptions, StartupHook, PrintWriter, PrintWriter)}, for a directory of any role. */
+    public static int run(
+            ServeOptions options, @Nullable StartupHook hook, StandbyPhase standby, PrintWriter out, PrintWriter err) {
         Thread preload =
                 Thread.ofPlatform().name("sluicemq-preload").daemon().start(StandaloneServer::preloadLibraries);
-        int code = new StandaloneServer(options, hook, out, err).runReportingExceptions();
+        int code = new StandaloneServer(options, hook, standby, out, err).runReportingExceptions();
         try {
             preload.join(); // exiting earlier would leave Netty's native library in the temporary directory
         } catch (InterruptedException e) {
@@ -110,13 +126,17 @@ public final class StandaloneServer {
         InternalBroker broker;
         try {
             loaded = readIfFits(options);
+            if (loaded.standby() != null && !loaded.standby().sources().isEmpty()) {
+                standby.run(loaded);
+                loaded = readIfFits(options); // the file and the users may have changed meanwhile
+            }
             broker = InternalBroker.start(loaded, hook);
         } catch (ConfigException e) {
             return e.report(err);
-        } catch (StartupException | StartupHook.InvalidInputException e) {
+        } catch (IOException | StartupException | StartupHook.InvalidInputException e) {
             err.println("sluicemq: " + e.getMessage());
             err.flush();
-            return e instanceof StartupException ? EXIT_FAILED : EXIT_USAGE;
+            return e instanceof StartupHook.InvalidInputException ? EXIT_USAGE : EXIT_FAILED;
         }
         // The hook halts the JVM, which would otherwise exit with its own code (143 for SIGTERM).
         Runtime.getRuntime()

@@ -1,8 +1,10 @@
 package io.sluicemq.server;
 
+import io.sluicemq.adminapi.ApiJson;
 import io.sluicemq.cluster.standby.StandbyOptions;
 import io.sluicemq.management.http.HttpOptions;
 import io.sluicemq.metadata.ReloadableConfig;
+import io.sluicemq.metadata.config.SiteConfiguration;
 import io.sluicemq.metadata.config.StandbyConfig;
 import io.sluicemq.metadata.config.format.ConfigException;
 import io.sluicemq.metadata.config.listener.HttpConfig;
@@ -15,13 +17,20 @@ import org.jspecify.annotations.Nullable;
  *
  * @param httpTls null for plain HTTP
  */
-public record StandbySettings(Path data, StandbyOptions standby, HttpConfig http, HttpOptions.@Nullable Tls httpTls) {
+public record StandbySettings(Path data, StandbyOptions standby, HttpConfig http, HttpOptions.@Nullable Tls httpTls,
+        SiteConfiguration configuration) {
+
+    /** Reads the whole configuration, as {@code sluicemq serve} does. */
+    public static ReloadableConfig.LoadedConfig load(ServeOptions options) throws ConfigException {
+        return StandaloneServer.readIfFits(options);
+    }
 
     /** @throws ConfigException also if the configuration names no source */
     public static StandbySettings read(ServeOptions options) throws ConfigException {
-        ReloadableConfig.LoadedConfig loaded = StandaloneServer.readIfFits(options);
+        ReloadableConfig.LoadedConfig loaded = load(options);
         StandbyOptions standby = StandbyConfig.requireSources(loaded.standby(), loaded.settings()).options();
         return new StandbySettings(Objects.requireNonNull(loaded.config().data()), standby, loaded.config().http(),
-                loaded.httpTls() == null ? null : ManagementEndpoints.toHttpTls(loaded.httpTls()));
+                loaded.httpTls() == null ? null : ManagementEndpoints.toHttpTls(loaded.httpTls()),
+                SiteConfiguration.of(loaded.settings(), ApiJson.object()));
     }
 }

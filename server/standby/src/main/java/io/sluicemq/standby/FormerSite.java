@@ -1,11 +1,13 @@
 package io.sluicemq.standby;
 
+import io.sluicemq.base.FileErrorFormatter;
 import io.sluicemq.base.LogEvent;
 import io.sluicemq.broker.journal.CommitRecord;
 import io.sluicemq.broker.journal.JournalRecordType;
 import io.sluicemq.cluster.ClusterDirectory;
 import io.sluicemq.cluster.ForcedRecovery;
 import io.sluicemq.cluster.standby.SiteHistory;
+import io.sluicemq.cluster.standby.SiteState;
 import io.sluicemq.datadir.DataDirectory;
 import io.sluicemq.shard.catalog.LocalShard;
 import io.sluicemq.store.JournalCopy;
@@ -43,9 +45,14 @@ record FormerSite(String name, long sharedRun, long fork, boolean replicated) {
     /** Describes the move while it is incomplete, and then stays in the target directory. */
     private static final String PLAN_FILE = "adopting";
 
+    /** Holds the plan of a node that keeps no copy. */
+    private static final String RETIRING = "retiring";
+
+    private static final String SUPERSEDED_FILE = "sluicemq.superseded";
+
     private static final List<String> FILES = Stream.concat(DataDirectory.STANDBY_DOCUMENTS.stream(),
             Stream.of(DataDirectory.JOURNAL_DIRECTORY, DataDirectory.JOURNAL_MARKER, DataDirectory.SITE_FILE, "cluster",
-                    "quarantine", "history.json"))
+                    "quarantine", "history.json", SUPERSEDED_FILE))
             .toList();
 
     /**
@@ -54,26 +61,70 @@ record FormerSite(String name, long sharedRun, long fork, boolean replicated) {
      * @throws StandbyRefusedException if it has, and the source is not its successor
      */
     static @Nullable FormerSite plan(Path data, SiteHistory source) throws IOException {
-        Path journal = data.resolve(DataDirectory.JOURNAL_DIRECTORY);
-        boolean member = ClusterDirectory.isMember(data);
-        if (!member && !(Files.isDirectory(journal) && JournalInspector.hasSegments(journal))) {
+        if (!hasData(data)) {
             return null;
         }
-        Path file = data.resolve(DataDirectory.SITE_FILE);
-        SiteHistory own = SiteHistory.parse(member
-                ? ClusterDirectory.storedDocuments(data).get(DataDirectory.SITE_FILE)
-                : Files.exists(file) ? Files.readAllBytes(file) : null);
+        SiteHistory own = historyOf(data);
+        if (!own.state().isSucceededBy(source.state())) {
+            throw new StandbyRefusedException("wrong source: " + data
+                    + " holds the data of a broker, and the source was"
+                    + " not promoted from a copy of it; nothing was changed. Correct standby.sources, or use an empty"
+                    + " data directory");
+        }
         long shared = own.lastSharedRun(source);
-        SiteHistory.Run promotion = source.promotionAfter(shared).orElseThrow(() -> new StandbyRefusedException(
-                "wrong source: " + data + " holds the data of a broker, and the source was not promoted from a copy of"
-                        + " it; nothing was changed. Correct standby.sources, or use an empty data directory"));
+        // A member's consensus log may lift a fence that its file still shows.
+        boolean replicated = !ClusterDirectory.isMember(data) && own.state().fence() != 0
+                && source.promotionAfter(shared).filter(run -> run.sourceFence() == own.state().fence()).isPresent();
+        long fork = Math.max(0, Math.min(source.endOf(shared), own.endOf(shared)));
+        return new FormerSite(unusedName(data), shared, fork, replicated);
+    }
+
+    private static String unusedName(Path data) {
         int number = 1;
         while (Files.exists(data.resolve(PREFIX + number))) {
             number++;
         }
-        // A member's consensus log may lift a fence that its stored documents still show.
-        return new FormerSite(PREFIX + number, shared, Math.min(source.endOf(shared), own.endOf(shared)),
-                !member && own.isFenced() && own.fence() == promotion.sourceFence());
+        return PREFIX + number;
+    }
+
+    /** Whether the directory has the data of a broker. */
+    static boolean hasData(Path data) throws IOException {
+        Path journal = data.resolve(DataDirectory.JOURNAL_DIRECTORY);
+        return ClusterDirectory.isMember(data) || (Files.isDirectory(journal) && JournalInspector.hasSegments(journal));
+    }
+
+    /** Notes the successor of a member, whose cluster may never have the majority to store it. */
+    static void noteSuperseded(Path data, SiteState state) throws IOException {
+        StandbyDirectory.write(data, SUPERSEDED_FILE, state.text());
+    }
+
+    /** A member's file is its copy of the replicated document. */
+    static SiteHistory historyOf(Path data) throws IOException {
+        Path file = data.resolve(DataDirectory.SITE_FILE);
+        try {
+            SiteHistory stored = SiteHistory.parse(Files.exists(file) ? Files.readAllBytes(file) : null);
+            Path note = data.resolve(SUPERSEDED_FILE);
+            SiteState noted = Files.exists(note) ? SiteState.parse(Files.readString(note)) : stored.state();
+            return noted.successor() > stored.state().incarnation() ? stored.withState(noted) : stored;
+        } catch (IOException e) {
+            throw new StandbyRefusedException("cannot use " + file + ": " + FileErrorFormatter.describe(e));
+        }
+    }
+
+    /** Moves the data of a superseded member away, so that the node can join the cluster of the next promotion. */
+    static void retire(Path data) throws IOException {
+        StandbyDirectory.createPrivate(data.resolve(RETIRING));
+        DurableFiles.sync(data);
+        new FormerSite(unusedName(data), 0, 0, false).begin(data.resolve(RETIRING));
+        completeRetirement(data);
+    }
+
+    static void completeRetirement(Path data) throws IOException {
+        Path plan = data.resolve(RETIRING);
+        if (Files.exists(plan)) {
+            complete(data, plan, plan);
+            DurableFiles.deleteTree(plan);
+        }
     }
 
     void begin(Path standby) throws IOException {
@@ -162,7 +213,8 @@ record FormerSite(String name, long sharedRun, long fork, boolean replicated) {
             Files.move(directory.resolve(LocalShard.FILE), directory.resolve(LocalShard.FILE + ".former"),
                     StandardCopyOption.REPLACE_EXISTING);
         }
-        StandbyDirectory.write(directory, DataDirectory.SITE_FILE, SiteHistory.EMPTY.fenced().text());
+        StandbyDirectory.write(directory, DataDirectory.SITE_FILE,
+                SiteHistory.EMPTY.withState(SiteState.INITIAL.beginFence(null)).text());
         long fork = read(directory).fork;
         // The messages of a transaction precede its commit. If commits may have been deleted, any of them can be late.
         AtomicLong committedLate = new AtomicLong(fork);

@@ -43,7 +43,7 @@ final class StandbyDirectory {
         }
 
         boolean isFinal() {
-            return snapshot.history().isFenced();
+            return snapshot.history().state().isFinal();
         }
 
         /** Says what a promotion loses. */
@@ -161,6 +161,16 @@ final class StandbyDirectory {
         FormerSite.complete(data, root, journal);
     }
 
+    /** Gives an empty directory the role of a standby. */
+    static void create(Path data) throws IOException {
+        Path root = data.resolve(DataDirectory.STANDBY_DIRECTORY);
+        DurableFiles.deleteTree(root);
+        createPrivate(root);
+        createPrivate(root.resolve(DataDirectory.JOURNAL_DIRECTORY));
+        DurableFiles.sync(root);
+        DurableFiles.sync(data);
+    }
+
     static void createPrivate(Path directory) throws IOException {
         Files.createDirectories(directory);
         if (directory.getFileSystem().supportedFileAttributeViews().contains("posix")) {
@@ -209,8 +219,12 @@ final class StandbyDirectory {
                 : data + " is not the data directory of a standby, or no source has been reached");
     }
 
-    /** Turns the directory into that of a single broker. It remains a standby's until the journal's rename. */
-    void promote() throws IOException {
+    /**
+     * Turns the directory into that of a single broker. It remains a standby's until the journal's rename.
+     *
+     * @param confirmed whether the source has just confirmed that it is fenced
+     */
+    void promote(boolean confirmed) throws IOException {
         SiteSnapshot snapshot = requireCopy().snapshot;
         files.finish();
         for (Map.Entry<String, byte[]> document : snapshot.unpack(DataDirectory.STANDBY_DOCUMENTS).entrySet()) {
@@ -219,7 +233,7 @@ final class StandbyDirectory {
                     ? LocalShard.parse(document.getValue()).withConfirmed(false).text()
                     : new String(document.getValue(), StandardCharsets.UTF_8));
         }
-        write(data, DataDirectory.SITE_FILE, snapshot.history().promotedAt(snapshot.journal().end()).text());
+        write(data, DataDirectory.SITE_FILE, snapshot.history().promotedAt(snapshot.journal().end(), confirmed).text());
         DataDirectory.writeFormat(data);
         Files.move(journal, data.resolve(DataDirectory.JOURNAL_DIRECTORY), StandardCopyOption.ATOMIC_MOVE);
         DurableFiles.sync(root);

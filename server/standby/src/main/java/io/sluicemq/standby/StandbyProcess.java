@@ -15,7 +15,6 @@ import io.sluicemq.metadata.config.format.ConfigException;
 import io.sluicemq.metadata.config.listener.HttpConfig;
 import io.sluicemq.server.ServeOptions;
 import io.sluicemq.server.SighupHandler;
-import io.sluicemq.server.StandaloneServer;
 import io.sluicemq.server.StandbySettings;
 import java.io.IOException;
 import java.io.PrintWriter;
@@ -66,7 +65,8 @@ public final class StandbyProcess implements AutoCloseable {
         StandbySettings settings = StandbySettings.read(options);
         StandbyProcess process = null;
         try {
-            process = new StandbyProcess(options, StandbyReplicator.start(settings.data(), settings.standby()));
+            process = new StandbyProcess(options, StandbyReplicator.start(settings.data(), settings.standby(),
+                    new ConfigurationComparison(options, settings.configuration())::differencesFrom));
             process.openEndpoints(settings);
             return process;
         } catch (DataDirectoryException | IOException e) {
@@ -96,12 +96,8 @@ public final class StandbyProcess implements AutoCloseable {
         }
     }
 
-    /**
-     * Runs a standby until it is promoted, and then the broker with the same options.
-     *
-     * @return an exit code of {@link StandaloneServer}
-     */
-    public static int run(ServeOptions options, PrintWriter out, PrintWriter err) {
+    /** @throws IOException if the standby cannot start, or fails */
+    static void runUntilPromoted(ServeOptions options, PrintWriter out) throws ConfigException, IOException {
         try (StandbyProcess process = start(options)) {
             // The copy is consistent at every instant, so there is nothing to finish.
             Thread exit = new Thread(() -> Runtime.getRuntime().halt(0), "sluicemq-exit");
@@ -114,14 +110,7 @@ public final class StandbyProcess implements AutoCloseable {
             if (outcome instanceof String reason) {
                 throw new IOException(reason);
             }
-        } catch (ConfigException e) {
-            return e.report(err);
-        } catch (IOException e) {
-            err.println("sluicemq: " + e.getMessage());
-            err.flush();
-            return StandaloneServer.EXIT_FAILED;
         }
-        return StandaloneServer.run(options, out, err);
     }
 
     /** Completes with null after a promotion, or with the reason for which the standby has failed. */
@@ -181,6 +170,7 @@ public final class StandbyProcess implements AutoCloseable {
         }
         boolean reached = round.getNow(false);
         ObjectNode json = ApiJson.object().set("problems", ApiJson.value(standby.problems()));
+        json.set("differences", ApiJson.value(standby.differences()));
         standby.status().ifPresent(status -> json.put("recovery_point", status.recoveryPointMillis())
                 .put("final", status.isFinal() && reached)
                 .put("description", reached ? status.description() : describeUnconfirmed(status)));

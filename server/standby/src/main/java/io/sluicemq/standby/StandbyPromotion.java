@@ -4,6 +4,7 @@ import io.sluicemq.adminapi.ApiJson;
 import io.sluicemq.adminclient.AdminSocketClient;
 import io.sluicemq.adminclient.AdminSocketUnreachableException;
 import io.sluicemq.base.FileErrorFormatter;
+import io.sluicemq.base.LogSanitizer;
 import io.sluicemq.datadir.DataDirectory;
 import io.sluicemq.datadir.DataDirectoryException;
 import java.io.IOException;
@@ -79,6 +80,9 @@ public final class StandbyPromotion {
             return consent == Consent.DRY_RUN ? 0 : awaitPromotion(data, consent, out);
         }
         status.json().path("problems").forEach(each -> out.println("Cannot copy from " + each.asString()));
+        status.json().path("differences").forEach(each -> out.println(
+                "This site's configuration differs from that of the source in "
+                        + LogSanitizer.sanitize(each.asString())));
         if (!status.json().has("description")) {
             throw new IOException("the first copy is not complete, so there is nothing to promote");
         }
@@ -86,7 +90,8 @@ public final class StandbyPromotion {
                 out)) {
             return consent == Consent.DRY_RUN ? 0 : 1;
         }
-        return awaitPromotion(data, consent, out);
+        // A needless --yes must not make links repeat their transfers.
+        return awaitPromotion(data, status.json().path("final").asBoolean() ? Consent.LOSSLESS : consent, out);
     }
 
     /** Without an answer, the directory decides: the rename of its journal is the promotion. */
@@ -101,8 +106,7 @@ public final class StandbyPromotion {
                 response = AdminSocketClient.request(data, "POST", target, ApiJson.object());
             } while (response.status() == StandbyProcess.IN_PROGRESS);
             if (response.status() == 200) {
-                out.println(
-                        "Promoted. The process continues as the broker; from now on, start it with 'sluicemq serve'.");
+                out.println("Promoted. The process continues as the broker.");
                 return 0;
             }
             problem = response.reason();

@@ -3,6 +3,7 @@ package io.sluicemq.standby;
 import io.sluicemq.base.FileErrorFormatter;
 import io.sluicemq.base.LogEvent;
 import io.sluicemq.base.LogRateLimiter;
+import io.sluicemq.base.LogSanitizer;
 import io.sluicemq.base.option.HostPort;
 import io.sluicemq.cluster.net.NodeConnection;
 import io.sluicemq.cluster.net.NodeNetwork;
@@ -13,6 +14,7 @@ import io.sluicemq.cluster.standby.StandbyOptions;
 import io.sluicemq.cluster.standby.StandbyPort;
 import io.sluicemq.datadir.DataDirectory;
 import io.sluicemq.datadir.DataDirectoryException;
+import io.sluicemq.metadata.config.SiteConfiguration;
 import io.sluicemq.store.CorruptJournalException;
 import io.sluicemq.store.SnapshotSource;
 import java.io.IOException;
@@ -27,6 +29,7 @@ import java.util.concurrent.ConcurrentSkipListMap;
 import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicReference;
+import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -36,6 +39,7 @@ public final class StandbyReplicator implements AutoCloseable {
 
     private static final Logger LOG = LoggerFactory.getLogger(StandbyReplicator.class);
 
+    private static final int MAX_LOGGED_DIFFERENCES = 20;
     private static final Duration PAUSE = Duration.ofMillis(500);
 
     /** Between two sources, of which all but the leader refuse. */
@@ -71,6 +75,8 @@ public final class StandbyReplicator implements AutoCloseable {
     /** Why the last attempt with each source has failed; empty after a success. */
     private final Map<String, String> problems = new ConcurrentSkipListMap<>();
     private final LogRateLimiter problemLog = new LogRateLimiter(TimeUnit.SECONDS.toNanos(30));
+    private final LogRateLimiter differenceLog = new LogRateLimiter(TimeUnit.MINUTES.toNanos(1));
+    private final Function<SiteConfiguration, List<String>> comparison;
     private volatile StandbyOptions options;
     private volatile boolean stopping;
 
@@ -81,7 +87,9 @@ public final class StandbyReplicator implements AutoCloseable {
     private int verifiedFiles;
     private long nextVerificationNanos = System.nanoTime() + VERIFY_INTERVAL_NANOS;
 
-    private StandbyReplicator(DataDirectory data, StandbyDirectory directory, StandbyOptions options) {
+    private StandbyReplicator(DataDirectory data, StandbyDirectory directory, StandbyOptions options,
+            Function<SiteConfiguration, List<String>> comparison) {
+        this.comparison = comparison;
         this.data = data;
         this.directory = directory;
         this.options = options;
@@ -90,13 +98,15 @@ public final class StandbyReplicator implements AutoCloseable {
     /**
      * Locks the directory and starts to verify its copy, if it has one, and then to copy.
      *
+     * @param comparison returns the items of the source's configuration in which this site differs; thread-safe
      * @throws IOException if the state of the copy is corrupt; nothing was changed
      */
-    public static StandbyReplicator start(Path path, StandbyOptions options)
+    public static StandbyReplicator start(Path path, StandbyOptions options,
+            Function<SiteConfiguration, List<String>> comparison)
             throws DataDirectoryException, IOException {
         DataDirectory data = DataDirectory.open(path);
         try {
-            StandbyReplicator standby = new StandbyReplicator(data, new StandbyDirectory(path), options);
+            StandbyReplicator standby = new StandbyReplicator(data, new StandbyDirectory(path), options, comparison);
             standby.thread.start();
             return standby;
         } catch (IOException | RuntimeException e) {
@@ -118,6 +128,23 @@ public final class StandbyReplicator implements AutoCloseable {
     /** Returns why the copy does not advance; empty if the last round has succeeded. */
     public List<String> problems() {
         return problems.entrySet().stream().map(each -> each.getKey() + ": " + each.getValue()).toList();
+    }
+
+    /** Returns the items in which this site's configuration differs from that of the copy's source. */
+    public List<String> differences() {
+        try {
+            return directory.copy() instanceof StandbyDirectory.Copy copy
+                    ? comparison.apply(configurationOf(copy.snapshot()))
+                    : List.of();
+        } catch (IOException e) {
+            throw new IllegalStateException("the documents of the copy were not checked", e);
+        }
+    }
+
+    private static SiteConfiguration configurationOf(SiteSnapshot snapshot) throws IOException {
+        return SiteConfiguration.decode(
+                snapshot.unpack(DataDirectory.SNAPSHOT_DOCUMENTS).getOrDefault(SiteConfiguration.DOCUMENT,
+                        new byte[0]));
     }
 
     /** Completes with the reason if the standby has stopped because it cannot use its directory. */
@@ -212,13 +239,20 @@ public final class StandbyReplicator implements AutoCloseable {
             connection = network.connect(StandbyPort.NAME);
         }
         SiteSnapshot own = directory.copy() instanceof StandbyDirectory.Copy copy ? copy.snapshot() : null;
+        List<String> differences = differences();
+        if (!differences.isEmpty()) {
+            LogEvent.STANDBY_CONFIGURATION_DIFFERS.log(LOG, differenceLog, System.nanoTime(),
+                    "This standby's configuration differs from that of its source in {}",
+                    differences.stream().limit(MAX_LOGGED_DIFFERENCES).map(LogSanitizer::sanitize).toList());
+        }
         long requestedMillis = System.currentTimeMillis();
         SiteSnapshot wanted =
-                SiteSnapshot.decode(connection.call(NodeRequest.OPEN_SNAPSHOT, SiteSnapshot.Request.of(own).encode()));
+                SiteSnapshot.decode(connection.call(NodeRequest.OPEN_SNAPSHOT,
+                        SiteSnapshot.Request.of(own).withDifferences(differences).encode()));
         if (wanted.documents().length == 0 && own != null) {
             wanted = wanted.withDocuments(own.documents());
         }
-        wanted.unpack(DataDirectory.STANDBY_DOCUMENTS); // invalid documents must not become part of the copy
+        var _ = configurationOf(wanted); // invalid documents must not become part of the copy
         directory.install(new StandbyDirectory.Copy(wanted, requestedMillis), new RemoteFiles(connection, wanted));
     }
 
@@ -250,7 +284,7 @@ public final class StandbyReplicator implements AutoCloseable {
             stop();
             requirePromotable(acceptLoss);
             directory.verifyAll();
-            directory.promote();
+            directory.promote(!acceptLoss);
         } catch (IOException e) {
             failure.complete(describe(e));
             throw e;
@@ -278,7 +312,7 @@ public final class StandbyReplicator implements AutoCloseable {
         if (!allowCorrupt) {
             directory.verifyAll();
         }
-        directory.promote();
+        directory.promote(false);
     }
 
     /** The thread is not interrupted, which would close the file that it writes. */

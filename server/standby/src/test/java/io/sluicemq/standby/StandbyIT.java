@@ -1,10 +1,5 @@
 package io.sluicemq.standby;
 
-import static java.nio.charset.StandardCharsets.UTF_8;
-import static org.assertj.core.api.Assertions.assertThat;
-import static org.assertj.core.api.Assertions.assertThatThrownBy;
-import static org.awaitility.Awaitility.await;
-
 import com.rabbitmq.client.AMQP;
 import com.rabbitmq.client.Channel;
 import com.rabbitmq.client.Connection;
@@ -23,6 +18,7 @@ import io.sluicemq.metadata.config.format.ConfigException;
 import io.sluicemq.metadata.users.UsersFile;
 import io.sluicemq.server.InternalBroker;
 import io.sluicemq.server.ServeOptions;
+import io.sluicemq.server.StandbySettings;
 import io.sluicemq.server.StartupException;
 import io.sluicemq.standby.StandbyPromotion.Consent;
 import io.sluicemq.testkit.FreePorts;
@@ -44,12 +40,20 @@ import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
 import java.util.List;
 import java.util.Map;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.TimeUnit;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
+import tools.jackson.databind.JsonNode;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.awaitility.Awaitility.await;
 
 @RunsElections
 class StandbyIT {
@@ -263,7 +267,7 @@ class StandbyIT {
                 consumer.confirmSelect();
                 consumer.basicPublish("", "replies", MessageProperties.BASIC, new byte[1]);
                 consumer.waitForConfirmsOrDie(TestDeadline.MILLIS);
-                fence("a", true);
+                assertThat(requestFence("a", true, true).status()).isEqualTo(200);
                 PrintWriter healing = new PrintWriter(System.out) {
                     @Override
                     public void flush() { // the command has reported that it waits
@@ -286,7 +290,7 @@ class StandbyIT {
             publish(a, 1);
         }
         Path site = data("a").resolve("sluicemq.site");
-        Files.writeString(site, Files.readString(site).replace("fence 0", "fence 1"));
+        Files.writeString(site, Files.readString(site).replace("role LIVE", "role FENCING"));
         try (InternalBroker _ = serve("a"); StandbyProcess b = standby("b")) {
             awaitCopy(b);
             assertThat(AdminSocketClient.request(data("a"), "POST", "/api/fence", ApiJson.object().put("fenced", true))
@@ -331,6 +335,270 @@ class StandbyIT {
 
     @Test
     @Tag("full")
+    void shouldFenceAReturningSiteAndRunEachDirectoryInItsRole() throws Exception {
+        configurePair("");
+        assertThat(startsAsStandby("a", false)).isFalse();
+        try (InternalBroker a = serve("a")) {
+            publish(a, 1);
+            assertThat(startsAsStandby("b", false)).isTrue();
+            copyOnce("b");
+            publish(a, 1);
+        }
+        assertThat(startsAsStandby("b", false)).isTrue();
+        assertThat(promote("b", Consent.ACCEPT_LOSS)).isZero();
+        assertThat(startsAsStandby("b", true)).isFalse();
+        try (InternalBroker b = serve("b"); Connection client = connect(b)) {
+            assertThat(startsAsStandby("a", false)).isFalse();
+            try (InternalBroker a = serve("a")) {
+                assertThat(isSuperseded("a")).isTrue();
+                assertThatThrownBy(() -> publish(a, 1)).isInstanceOf(IOException.class);
+                assertThat(requestFence("a", false, false).reason()).contains("has been promoted");
+                assertThat(client.isOpen()).isTrue();
+            }
+        }
+        editConfiguration("b", "sources: ", "rate: 9MiB} #"); // it can learn of a successor only from its call
+        try (InternalBroker b = serve("b"); InternalBroker _ = serve("a")) {
+            Connection client = connect(b);
+            assertThat(requestFence("a", false, true).status()).isEqualTo(200);
+            await().until(() -> isSuperseded("b") && !client.isOpen());
+        }
+        editConfiguration("b", "rate: 9MiB} #", "sources: ");
+        assertThat(startsAsStandby("b", false)).as("without a successor that answers").isFalse();
+        try (InternalBroker a = serve("a")) {
+            assertThat(publish(a, 0)).isEqualTo(2);
+            assertThat(startsAsStandby("b", false)).isTrue();
+            copyOnce("b");
+        }
+        assertThat(data("b").resolve("former-site-1/log")).isDirectory();
+    }
+
+    @Test
+    @Tag("full")
+    void shouldKeepTheCopyOnTheFirstNodeOfASupersededCluster() throws Exception {
+        Object[] ports = Stream.generate(FreePorts::next).limit(9).toArray();
+        String node = "{host: 127.0.0.1, port: %d, transfer-port: %d, forward-port: %d}";
+        String nodes = ("nodes: {x: " + node + ", y: " + node + "}").formatted(ports);
+        String keys = "standby: {port: %d, sources: ['127.0.0.1:%d']}\ncluster: {node: %s, election-timeout: 3s, %s}";
+        configure("x", keys.formatted(ports[6], ports[8], "x", nodes));
+        configure("y", keys.formatted(ports[7], ports[8], "y", nodes));
+        configure("b", "standby: {port: %d, sources: ['127.0.0.1:%d', '127.0.0.1:%d']}"
+                .formatted(ports[8], ports[6], ports[7]));
+        configure("new-disk",
+                keys.formatted(ports[6], ports[8], "x", nodes).replace("sources", "initial-role: standby, sources"));
+        assertThat(startsAsStandby("new-disk", false)).isTrue();
+        try (InternalBroker x = serve("x"); InternalBroker _ = serve("y")) {
+            x.cluster().orElseThrow().init();
+            assertThat(startsAsStandby("new-disk", false)).isFalse();
+            copyOnce("b");
+            Connection client = connect(x);
+            assertThat(promote("b", Consent.ACCEPT_LOSS)).isZero();
+            try (InternalBroker _ = serve("b")) {
+                await().until(() -> !client.isOpen() && FormerSite.historyOf(data("x")).state().isFenced()
+                        && FormerSite.historyOf(data("y")).state().isFenced());
+            }
+        }
+        try (InternalBroker _ = serve("b")) {
+            assertThat(startsAsStandby("y", false)).isFalse();
+            assertThat(data("y").resolve("former-site-1/cluster")).isDirectory();
+            assertThat(FormerSite.hasData(data("y"))).isFalse();
+            assertThat(startsAsStandby("x", false)).isTrue();
+            copyOnce("x");
+        }
+        assertThat(UnreplicatedExport.run(data("y").resolve("former-site-1"), data("export"), out, out)).isZero();
+    }
+
+    @Test
+    @Tag("full")
+    void shouldRefuseAFenceUnlessTheStandbyCanTakeOver() throws Exception {
+        configurePair("""
+                #virtual-hosts: [/, shop]
+                #users: [{name: ann, password: secret}]
+                #address-settings: [{match: orders, dead-letter-address: dead}]
+                """);
+        editConfiguration("a", "#", "");
+        try (InternalBroker _ = serve("a")) {
+            copyOnce("b");
+            assertThat(requestFence("a", true, false).reason()).contains("no standby is current");
+            try (StandbyProcess b = standby("b")) {
+                awaitCopy(b);
+                assertThat(get("a", "/api/overview").at("/standby/configuration_differs").asBoolean()).isTrue();
+                assertThat(requestFence("a", true, false).reason())
+                        .contains("differs in address-settings, users[ann], virtual-hosts[shop];");
+                assertThat(get("a", "/api/overview").at("/standby/fenced").asBoolean()).isFalse();
+                editConfiguration("b", "#virtual-hosts", "virtual-host");
+                assertThat(b.standby().differences()).singleElement().asString().contains("invalid");
+                editConfiguration("b", "virtual-host: .*", "virtual-hosts: [shop, /, spare]");
+                editConfiguration("b", "#", "");
+                fence("a", true);
+            }
+        }
+    }
+
+    @Test
+    @Tag("full")
+    void shouldResumeABridgeAndLetItsPeerRefuseTheOlderIncarnation() throws Exception {
+        int port = FreePorts.next();
+        configure("peer", "");
+        editConfiguration("peer", "port: 0", "port: " + port);
+        configurePair("bridges: [{name: out, urls: ['amqp://127.0.0.1:" + port + "'], user: guest, password: guest,"
+                + " queues: [orders], forward: always}]");
+        try (InternalBroker peer = serve("peer")) {
+            publish(peer, 0);
+            try (InternalBroker a = serve("a")) {
+                publish(a, 1);
+                await().until(() -> publish(peer, 0) == 1
+                        && get("a", "/api/queues/%2F/orders").path("messages").asInt() == 0);
+                copyOnce("b");
+                assertThat(promote("b", Consent.ACCEPT_LOSS)).isZero();
+                configureWithoutContact("b");
+                try (InternalBroker b = serve("b")) {
+                    publish(b, 2);
+                    await().until(() -> publish(peer, 0) == 3);
+                    await().until(() -> get("a", "/api/links").toString().contains("older incarnation"));
+                    publish(a, 10);
+                    publish(b, 2);
+                    await().until(() -> publish(peer, 0) == 5);
+                }
+            }
+        }
+        try (InternalBroker peer = serve("peer"); InternalBroker a = serve("a")) {
+            await().until(() -> get("a", "/api/links").toString().contains("older incarnation"));
+            assertThat(publish(a, 0)).isEqualTo(10);
+            assertThat(publish(peer, 0)).isEqualTo(5);
+        }
+    }
+
+    private void configureWithoutContact(String site) throws IOException {
+        editConfiguration(site, "standby: .*", "standby: {port: " + FreePorts.next() + "}");
+    }
+
+    @Test
+    @Tag("full")
+    void shouldNotReuseTheOffsetsThatAPromotionHasLost() throws Exception {
+        configurePair("");
+        try (InternalBroker a = serve("a")) {
+            assertThat(appendAndRead(a, 2, "last")).isEqualTo(1);
+            copyOnce("b");
+            assertThat(appendAndRead(a, 3, "last")).isEqualTo(4);
+        }
+        assertThat(promote("b", Consent.ACCEPT_LOSS)).isZero();
+        try (InternalBroker b = serve("b")) {
+            assertThat(appendAndRead(b, 0, "last")).isEqualTo(1);
+        }
+        long resumed;
+        try (InternalBroker b = serve("b")) {
+            resumed = appendAndRead(b, 1, 2L);
+            assertThat(resumed).isGreaterThan(4);
+        }
+        try (InternalBroker b = serve("b"); Connection connection = connect(b)) {
+            assertThat(appendAndRead(b, 1, "last")).isEqualTo(resumed + 1);
+            assertThat(appendAndRead(b, 0, 5L)).isEqualTo(resumed);
+            assertThat(readOne(connection.createChannel(), "first")).isZero();
+            await().untilAsserted(() -> assertThat(get("b", "/api/consumers").findValues("offset_lag"))
+                    .extracting(JsonNode::asLong).containsExactly(3L));
+        }
+    }
+
+    private static long appendAndRead(InternalBroker broker, int count, Object start) throws Exception {
+        try (Connection connection = connect(broker)) {
+            Channel channel = connection.createChannel();
+            channel.queueDeclare("events", true, false, false, Map.of("x-queue-type", "stream"));
+            channel.confirmSelect();
+            for (int i = 0; i < count; i++) {
+                channel.basicPublish("", "events", MessageProperties.PERSISTENT_BASIC, new byte[1]);
+            }
+            channel.waitForConfirmsOrDie(TestDeadline.MILLIS);
+            return readOne(channel, start);
+        }
+    }
+
+    /** Returns the offset of the first message that a new consumer receives. */
+    private static long readOne(Channel channel, Object start) throws Exception {
+        CompletableFuture<Object> offset = new CompletableFuture<>();
+        channel.basicQos(1);
+        channel.basicConsume("events", false, Map.of("x-stream-offset", start),
+                (_, delivery) -> offset.complete(delivery.getProperties().getHeaders().get("x-stream-offset")),
+                _ -> {});
+        return (Long) offset.get(TestDeadline.SECONDS, TimeUnit.SECONDS);
+    }
+
+    @Test
+    @Tag("full")
+    void shouldSwitchTwoShardsToOtherAddresses() throws Exception {
+        configureShards();
+        try (InternalBroker s = serve("as"); InternalBroker _ = serve("at"); StandbyProcess _ = standby("bs")) {
+            fillAndMove(s);
+            try (StandbyProcess _ = standby("bt")) {
+                await().until(() -> !get("as", "/api/shards").toString().contains("keeps its copy"));
+                fence("as", true);
+                fence("at", true);
+                assertThat(promote("bs", Consent.LOSSLESS)).isZero();
+                assertThat(promote("bt", Consent.LOSSLESS)).isZero();
+            }
+        }
+        assertShardsServe("t");
+    }
+
+    @ParameterizedTest
+    @CsvSource({"bs, s", "bt, t"})
+    @Tag("full")
+    void shouldKeepAMovedVirtualHostWhicheverStandbyIsAhead(String ahead, String holder) throws Exception {
+        configureShards();
+        try (InternalBroker s = serve("as"); InternalBroker _ = serve("at")) {
+            await().ignoreExceptions().until(() -> publish(s, 0) == 0);
+            copyOnce(ahead.equals("bs") ? "bt" : "bs");
+            fillAndMove(s);
+            copyOnce(ahead);
+        }
+        assertThat(promote("bs", Consent.ACCEPT_LOSS)).isZero();
+        assertThat(promote("bt", Consent.ACCEPT_LOSS)).isZero();
+        assertShardsServe(holder);
+    }
+
+    /** Configures the shards s and t at the sites a and b. */
+    private void configureShards() throws Exception {
+        List<String> names = List.of("as", "at", "bs", "bt");
+        int first = FreePorts.range(8);
+        for (int i = 0; i < 4; i++) {
+            configure(names.get(i), """
+                    standby: {port: %d, sources: ['127.0.0.1:%d']}
+                    shards:
+                      name: %s
+                      secret: the secret of the shards
+                      members: [{name: s, urls: ['amqp://127.0.0.1:%d']}, {name: t, urls: ['amqp://127.0.0.1:%d']}]
+                    """.formatted(first + 4 + i, first + 4 + (i + 2) % 4, names.get(i).substring(1), first + i / 2 * 2,
+                    first + i / 2 * 2 + 1));
+            editConfiguration(names.get(i), "port: 0", "port: " + (first + i));
+        }
+    }
+
+    /** Moves two messages from s to t, whose standby must not be running. */
+    private void fillAndMove(InternalBroker s) throws Exception {
+        await().ignoreExceptions().until(() -> publish(s, 0) == 0);
+        publish(s, 2);
+        assertThat(move("t").isSuccess()).isTrue();
+        await().until(() -> get("as", "/api/shards").toString().contains("keeps its copy"));
+        await().ignoreExceptions().until(() -> publish(s, 0) == 2);
+        assertThat(move("s").reason()).contains("keeps its earlier copy");
+    }
+
+    private AdminSocketClient.Response move(String shard) throws Exception {
+        return AdminSocketClient.request(data("as"), "POST", "/api/vhosts/%2F/move", ApiJson.object().put("to", shard));
+    }
+
+    private void assertShardsServe(String holder) throws Exception {
+        try (InternalBroker s = serve("bs"); InternalBroker t = serve("bt")) {
+            await().ignoreExceptions().until(() -> publish(s, 0) == 2 && publish(t, 0) == 2);
+            assertThat(get("bs", "/api/vhosts/%2F/move").path("shard").asString()).isEqualTo(holder);
+            await().until(() -> AdminSocketClient.request(data("bs"), "PUT", "/api/vhosts/new", ApiJson.object())
+                    .isSuccess());
+            assertThat(AdminSocketClient.request(data("bs"), "POST", "/api/reload", ApiJson.object()).status())
+                    .isEqualTo(200);
+        }
+    }
+
+    @Test
+    @Tag("full")
     void shouldSwitchAShard() throws Exception {
         configurePair("shards: {name: s, secret: the secret of the shards,"
                 + " members: [{name: s, urls: ['amqp://127.0.0.1:1']}]}");
@@ -363,13 +631,13 @@ class StandbyIT {
                     new SnapshotRead(-2, 0, 16), new SnapshotRead(0, -1, 16), new SnapshotRead(0, Long.MAX_VALUE, 16),
                     new SnapshotRead(0, 0, Integer.MAX_VALUE))) {
                 try (NodeConnection connection = caller.connect(SOURCE)) {
-                    connection.call(NodeRequest.OPEN_SNAPSHOT, new byte[28]);
+                    connection.call(NodeRequest.OPEN_SNAPSHOT, new byte[30]);
                     assertThat(new SnapshotRead(0, 0, 16).call(connection)).hasSize(16);
                     assertThatThrownBy(() -> read.call(connection)).isInstanceOf(IOException.class);
                 }
             }
             for (int i = 0; i < 5; i++) { // one more than the port serves, and none is closed by its caller
-                caller.connect(SOURCE).call(NodeRequest.OPEN_SNAPSHOT, new byte[28]);
+                caller.connect(SOURCE).call(NodeRequest.OPEN_SNAPSHOT, new byte[30]);
             }
             try (Socket socket = new Socket("127.0.0.1", port)) {
                 socket.getOutputStream().write(NodePayload.encode(out -> {
@@ -422,9 +690,41 @@ class StandbyIT {
     }
 
     private void fence(String site, boolean fenced) throws Exception {
-        AdminSocketClient.Response response =
-                AdminSocketClient.request(data(site), "POST", "/api/fence", ApiJson.object().put("fenced", fenced));
+        AdminSocketClient.Response response = requestFence(site, fenced, false);
         assertThat(response.status()).as(response.reason()).isEqualTo(200);
+    }
+
+    private AdminSocketClient.Response requestFence(String site, boolean fenced, boolean force) throws Exception {
+        return AdminSocketClient.request(data(site), "POST", "/api/fence",
+                ApiJson.object().put("fenced", fenced).put("force", force));
+    }
+
+    private JsonNode get(String site, String path) throws Exception {
+        return AdminSocketClient.request(data(site), "GET", path, null).json();
+    }
+
+    private boolean isSuperseded(String site) throws Exception {
+        return get(site, "/api/overview").path("standby").path("superseded").asBoolean(false);
+    }
+
+    /** @param requested whether the command is {@code standby} instead of {@code serve} */
+    private boolean startsAsStandby(String site, boolean requested) throws Exception {
+        return SiteLauncher.prepare(StandbySettings.load(optionsOf(site)), requested);
+    }
+
+    private ServeOptions optionsOf(String site) {
+        return new ServeOptions(directory.resolve(site + ".yaml"), null, null, null, null, List.of(), Map.of());
+    }
+
+    private void editConfiguration(String site, String pattern, String replacement) throws IOException {
+        Path file = directory.resolve(site + ".yaml");
+        Files.writeString(file, Files.readString(file).replaceAll(pattern, replacement));
+    }
+
+    private void copyOnce(String site) throws Exception {
+        try (StandbyProcess process = standby(site)) {
+            awaitCopy(process);
+        }
     }
 
     private void configure(String site, String keys) throws Exception {
@@ -447,8 +747,7 @@ class StandbyIT {
     }
 
     private StandbyProcess standby(String site) throws Exception {
-        return StandbyProcess.start(
-                new ServeOptions(directory.resolve(site + ".yaml"), null, null, null, null, List.of(), Map.of()));
+        return StandbyProcess.start(optionsOf(site));
     }
 
     private int promote(String site, Consent consent) {

@@ -37,6 +37,7 @@ import io.sluicemq.cli.admin.XaCommand;
 import io.sluicemq.cli.http.ContextCommand;
 import io.sluicemq.cli.http.LocalBrokerLocator;
 import io.sluicemq.server.StandaloneServer;
+import io.sluicemq.standby.SiteLauncher;
 import java.io.PrintWriter;
 import java.nio.file.Path;
 import java.util.List;
@@ -118,7 +119,7 @@ public final class Main implements Runnable, LocalBrokerLocator {
         PrintWriter err = log.writerFor(System.err);
         try {
             return ServeArgumentParser.tryParse(arguments)
-                    .map(options -> StandaloneServer.run(options, out, err))
+                    .map(options -> SiteLauncher.serve(options, out, err))
                     .orElseGet(() -> run(out, err, arguments));
         } catch (RuntimeException | Error e) {
             e.printStackTrace(err); // the JVM would print it after the flush

@@ -1,7 +1,7 @@
 package io.sluicemq.dist;
 
 import io.sluicemq.cli.CliCommand;
-import io.sluicemq.server.StandaloneServer;
+import io.sluicemq.standby.SiteLauncher;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 
@@ -28,6 +28,6 @@ final class ServeCommand extends CliCommand {
 
     @Override
     public Integer call() {
-        return StandaloneServer.run(selection.options(), out(), err());
+        return SiteLauncher.serve(selection.options(), out(), err());
     }
 }

@@ -1,7 +1,7 @@
 package io.sluicemq.dist;
 
 import io.sluicemq.cli.CliCommand;
-import io.sluicemq.standby.StandbyProcess;
+import io.sluicemq.standby.SiteLauncher;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 
@@ -12,7 +12,7 @@ import picocli.CommandLine.Mixin;
         footer = {
             "",
             "Takes the configuration of the broker that will run here, with standby.sources.",
-            "After 'sluicemq promote', the process continues as that broker.",
+            "After 'sluicemq promote', the process continues as that broker, also after a restart.",
             "",
             "  sluicemq standby --config /etc/sluicemq.yaml"
         })
@@ -23,6 +23,6 @@ final class StandbyCommand extends CliCommand {
 
     @Override
     public Integer call() {
-        return StandbyProcess.run(selection.options(), out(), err());
+        return SiteLauncher.standby(selection.options(), out(), err());
     }
 }

@@ -51,7 +51,11 @@ final class ClusterMetrics {
     static final List<MetricDefinition> STANDBY = List.of(gauge(StandbyView.METRIC,
             "Age of the oldest standby's copy; infinite until one has reported, and absent without a standby.",
             (data, points) -> data.server().standby().ifPresent(view -> points.add(view.recoveryPointAgeMillis()
-                    .stream().mapToDouble(age -> age / 1e3).findAny().orElse(Double.POSITIVE_INFINITY)))));
+                    .stream().mapToDouble(age -> age / 1e3).findAny().orElse(Double.POSITIVE_INFINITY)))),
+            gauge("sluicemq_standby_configuration_differs",
+                    "1 if a standby's configuration differs from that of this source; absent without a standby.",
+                    (data, points) -> data.server().standby()
+                            .ifPresent(view -> points.add(view.configurationDifferences().isEmpty() ? 0 : 1))));
 
     /** The other metrics that a node without an engine exports. */
     private static final Set<String> PROCESS =

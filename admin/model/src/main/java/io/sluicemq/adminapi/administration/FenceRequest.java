@@ -3,5 +3,9 @@ package io.sluicemq.adminapi.administration;
 import io.sluicemq.adminapi.Omitted;
 import org.jspecify.annotations.Nullable;
 
-/** Stops serving clients for a switch to the standby or, with false, cancels that. */
-public record FenceRequest(@Omitted @Nullable Boolean fenced) {}
+/**
+ * Stops serving clients for a switch to the standby or, with false, cancels that.
+ *
+ * @param force fences without a standby that could take over, or lifts the fence with a new incarnation
+ */
+public record FenceRequest(@Omitted @Nullable Boolean fenced, @Omitted @Nullable Boolean force) {}

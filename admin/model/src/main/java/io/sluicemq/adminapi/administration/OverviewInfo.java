@@ -53,7 +53,8 @@ public record OverviewInfo(
 
     public record StandbyInfo(
             @Merge(Merge.Rule.ANY) boolean fenced, @Merge(Merge.Rule.ANY) boolean missing,
-            @Merge(Merge.Rule.MAX) long recoveryPointAgeMillis) {}
+            @Merge(Merge.Rule.MAX) long recoveryPointAgeMillis, @Merge(Merge.Rule.ANY) boolean superseded,
+            @Merge(Merge.Rule.ANY) boolean configurationDiffers) {}
 
     /** @param lagNanos the time that the event loop took to respond */
     public record LoopInfo(int index, long queues, long connections, @JsonProperty("lagNanos") long lagNanos) {}

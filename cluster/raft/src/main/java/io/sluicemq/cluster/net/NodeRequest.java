@@ -24,5 +24,7 @@ public enum NodeRequest {
     /** Returns those of the given nodes that the receiver cannot reach now. */
     REACH,
     /** An opaque message for the receiver's server, whatever its role. */
-    NOTIFY
+    NOTIFY,
+    /** Exchanges the roles and incarnations of two sites. Only the port for a standby serves it. */
+    COMPARE_SITES
 }

@@ -3,6 +3,8 @@ package io.sluicemq.cluster.standby;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.security.SecureRandom;
+import java.time.Instant;
+import java.time.temporal.ChronoUnit;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
@@ -13,15 +15,13 @@ import org.jspecify.annotations.Nullable;
  * The runs of the engines that have written a journal, like PostgreSQL's timelines. A restore or a promotion reuses
  * positions for other records, so only the runs show whether one journal continues another. Immutable.
  *
- * @param fence 0 unless the site is fenced; {@value #INCOMPLETE} until the fence has saved everything, and then a random
- *     number
  * @param runs the latest {@value #MAX_RUNS}, oldest first
  */
-public record SiteHistory(long fence, List<Run> runs) {
+public record SiteHistory(SiteState state, List<Run> runs) {
 
-    public static final SiteHistory EMPTY = new SiteHistory(0, List.of());
+    public static final String FILE = "sluicemq.site";
+    public static final SiteHistory EMPTY = new SiteHistory(SiteState.INITIAL, List.of());
 
-    private static final long INCOMPLETE = 1;
     private static final int MAX_RUNS = 256;
     private static final String FORMAT = "sluicemq-site 1";
     private static final SecureRandom RANDOM = new SecureRandom();
@@ -39,48 +39,37 @@ public record SiteHistory(long fence, List<Run> runs) {
             return EMPTY;
         }
         List<String> lines = new String(content, StandardCharsets.UTF_8).lines().toList();
-        if (lines.size() < 2 || !lines.get(0).equals(FORMAT) || !lines.get(1).matches("fence \\d{1,18}")
+        if (lines.size() < 2 || !lines.get(0).equals(FORMAT)
                 || !lines.stream().skip(2).allMatch(line -> line.matches("(run|promotion)( \\d{1,18}){3}"))) {
             throw new IOException("the history of the site is corrupt or has a newer format");
         }
-        return new SiteHistory(Long.parseLong(lines.get(1).substring("fence ".length())),
+        return new SiteHistory(SiteState.parse(lines.get(1)),
                 lines.stream().skip(2).map(line -> line.split(" ", -1)).map(words -> new Run(Long.parseLong(words[1]),
                         Long.parseLong(words[2]), words[0].equals("promotion"), Long.parseLong(words[3]))).toList());
     }
 
     public String text() {
-        return FORMAT + "\nfence " + fence + "\n" + runs.stream()
+        return FORMAT + "\n" + state.text() + "\n" + runs.stream()
                 .map(run -> (run.promotion ? "promotion " : "run ") + run.id + " " + run.start + " " + run.sourceFence)
                 .collect(Collectors.joining("\n", "", runs.isEmpty() ? "" : "\n"));
     }
 
-    public boolean isFenced() {
-        return fence != 0;
-    }
-
-    /** Whether the fence has saved all that the site's clients have left. */
-    boolean isFenceComplete() {
-        return fence > INCOMPLETE;
-    }
-
-    SiteHistory withIncompleteFence() {
-        return new SiteHistory(INCOMPLETE, runs);
-    }
-
-    public SiteHistory fenced() {
-        return isFenceComplete() ? this : new SiteHistory(newId(), runs);
-    }
-
-    public SiteHistory unfenced() {
-        return new SiteHistory(0, runs);
+    public SiteHistory withState(SiteState next) {
+        return new SiteHistory(next, runs);
     }
 
     public SiteHistory withRun(long start) {
-        return new SiteHistory(fence, with(new Run(newId(), start, false, 0)));
+        return new SiteHistory(state, with(new Run(newId(), start, false, 0)));
     }
 
-    public SiteHistory promotedAt(long end) {
-        return new SiteHistory(0, with(new Run(newId(), end, true, fence)));
+    /** See {@link SiteState#promoteCopy}. */
+    public SiteHistory promotedAt(long end, boolean confirmed) {
+        return new SiteHistory(state.promoteCopy(confirmed, nowMicros()),
+                with(new Run(newId(), end, true, state.fence())));
+    }
+
+    static long nowMicros() {
+        return ChronoUnit.MICROS.between(Instant.EPOCH, Instant.now());
     }
 
     private List<Run> with(Run run) {
@@ -89,8 +78,8 @@ public record SiteHistory(long fence, List<Run> runs) {
         return List.copyOf(next);
     }
 
-    private static long newId() {
-        return RANDOM.nextLong(INCOMPLETE + 1, 1_000_000_000_000_000_000L);
+    static long newId() {
+        return RANDOM.nextLong(1, 1_000_000_000_000_000_000L);
     }
 
     /** Returns the ID of the latest run, or 0. */

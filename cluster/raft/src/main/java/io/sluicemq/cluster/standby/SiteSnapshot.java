@@ -19,7 +19,7 @@ import org.jspecify.annotations.Nullable;
  * The state of a source at one instant, except for the contents of its journal files.
  *
  * @param takenMillis by the source's clock; the snapshot has every change that was confirmed before
- * @param history is fenced only if the source had also closed all its connections and saved its transient messages
+ * @param history is final only if the source had also closed all its connections and saved its transient messages
  * @param documents the result of {@link #pack}, which is empty in a response if the standby has them
  */
 public record SiteSnapshot(long takenMillis, SiteHistory history, JournalManifest journal, byte[] documents) {
@@ -35,13 +35,23 @@ public record SiteSnapshot(long takenMillis, SiteHistory history, JournalManifes
      * The payload with which a standby opens a snapshot. It describes the copy that is durable there.
      *
      * @param run 0 if there is no copy
+     * @param differences the keys in which the standby's configuration differs from that of the copy, or an empty string
      */
-    public record Request(long run, long end, long takenMillis, byte[] documentsDigest) {
+    public record Request(long run, long end, long takenMillis, byte[] documentsDigest, String differences) {
+
+        /** Keeps a request within the port's limit. */
+        static final int MAX_DIFFERENCES_LENGTH = 200;
 
         public static Request of(@Nullable SiteSnapshot copy) {
             return copy == null
-                    ? new Request(0, 0, 0, new byte[0])
-                    : new Request(copy.history.currentRun(), copy.journal.end(), copy.takenMillis, copy.digest());
+                    ? new Request(0, 0, 0, new byte[0], "")
+                    : new Request(copy.history.currentRun(), copy.journal.end(), copy.takenMillis, copy.digest(), "");
+        }
+
+        public Request withDifferences(List<String> keys) {
+            String all = String.join(", ", keys);
+            return new Request(run, end, takenMillis, documentsDigest,
+                    all.length() > MAX_DIFFERENCES_LENGTH ? all.substring(0, MAX_DIFFERENCES_LENGTH) + "..." : all);
         }
 
         public byte[] encode() throws IOException {
@@ -50,12 +60,13 @@ public record SiteSnapshot(long takenMillis, SiteHistory history, JournalManifes
                 out.writeLong(end);
                 out.writeLong(takenMillis);
                 write(out, documentsDigest);
+                out.writeUTF(differences);
             });
         }
 
         static Request decode(byte[] payload) throws IOException {
             DataInputStream in = NodePayload.decode(payload);
-            return new Request(in.readLong(), in.readLong(), in.readLong(), read(in));
+            return new Request(in.readLong(), in.readLong(), in.readLong(), read(in), in.readUTF());
         }
     }
 

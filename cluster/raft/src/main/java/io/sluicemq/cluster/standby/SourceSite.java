@@ -2,19 +2,31 @@ package io.sluicemq.cluster.standby;
 
 import io.sluicemq.api.admin.StandbyView;
 import io.sluicemq.base.CountFormat;
+import io.sluicemq.base.CryptoFunctions;
 import io.sluicemq.base.LogEvent;
+import io.sluicemq.base.LogRateLimiter;
 import io.sluicemq.store.Journal;
 import io.sluicemq.store.JournalSnapshot;
 import io.sluicemq.store.replica.Epoch;
 import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.time.Duration;
 import java.util.Arrays;
+import java.util.List;
 import java.util.Optional;
 import java.util.OptionalLong;
+import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** A broker as the source of a standby: it records its runs, serves snapshots, and can be fenced. Thread-safe. */
+import static java.nio.charset.StandardCharsets.UTF_8;
+import static java.util.Objects.requireNonNull;
+
+/**
+ * A broker as the source of a standby: it records its runs, serves snapshots, and stores and carries out the transitions
+ * of its {@link SiteState}. Thread-safe.
+ */
 public final class SourceSite {
 
     private static final Logger LOG = LoggerFactory.getLogger(SourceSite.class);
@@ -25,10 +37,16 @@ public final class SourceSite {
     /** A leader rewrites this document to prove that no other node has confirmed anything. */
     private static final String BARRIER = "standby-barrier";
 
+    /** The time in which a current standby completes a copy. */
+    private static final Duration CURRENT_WITHIN = Duration.ofSeconds(10);
+
     /** The broker's documents besides the journal. */
     public interface SiteDocuments {
         /** @throws IllegalStateException if the history is not durable */
         void store(SiteHistory history);
+
+        /** Returns the state that a cluster's leader has stored, or else {@link SiteState#INITIAL}. */
+        SiteState replicatedState();
 
         /** Returns those that a standby copies; see {@link SiteSnapshot#pack}. */
         byte[] pack() throws IOException;
@@ -50,23 +68,39 @@ public final class SourceSite {
          * @return the number of those that it lacks
          */
         long saveTransientMessages();
+
+        /** Applies the incarnation before anyone is served, and returns whether a renewal after a loss is durable. */
+        boolean beginIncarnation(long incarnation, boolean afterLoss);
+
+        /** The result of {@link SourceSite#isCopied} may have changed. */
+        void onCopied();
     }
 
-    /**
-     * @param stored false if the history could not be written, as on a full disk
-     * @param complete whether the site is fenced and the synced journal has all that its clients have left
-     */
-    private record Serving(Engine engine, @Nullable Epoch epoch, SiteHistory history, boolean stored,
-            boolean complete) {
+    /** @param stored false if the history could not be written, as on a full disk */
+    private record Serving(Engine engine, @Nullable Epoch epoch, SiteHistory history, boolean stored) {
 
-        Serving with(SiteHistory next, boolean isComplete) {
-            return new Serving(engine, epoch, next, true, isComplete);
+        SiteState state() {
+            return history.state();
+        }
+
+        Serving with(SiteState next, boolean isStored) {
+            return new Serving(engine, epoch, history.withState(next), isStored);
         }
     }
 
     private final SiteDocuments documents;
+    private final CompletedCopies copies = new CompletedCopies();
+    private final LogRateLimiter differenceLog = new LogRateLimiter(TimeUnit.MINUTES.toNanos(1));
+    private final LogRateLimiter failureLog = new LogRateLimiter(TimeUnit.MINUTES.toNanos(1));
     private final @Nullable StandbyOptions options;
     private volatile @Nullable StandbyPort port;
+    private volatile @Nullable SiteMonitor monitor;
+
+    /** Whether the engine has started its listeners and links, so that a fence finds all of them. */
+    private volatile boolean started;
+
+    /** Whether the engine may have connections. Unlike {@link #closed}, it changes only after they have ended. */
+    private volatile boolean connected;
 
     /** Null without an engine, and on a site that has never had a standby. */
     private volatile @Nullable Serving serving;
@@ -83,15 +117,34 @@ public final class SourceSite {
         this.options = options;
     }
 
+    /** Starts to compare this site with the other one, if a standby is configured. Call before {@link #attach}. */
+    public void startComparing() {
+        if (options != null) {
+            SiteMonitor created = new SiteMonitor(options, this::state, this::onCompared);
+            monitor = created;
+            created.start();
+        }
+    }
+
+    public SiteState state() {
+        return serving instanceof Serving current ? current.state() : documents.replicatedState();
+    }
+
+    private List<SiteState> others() {
+        return monitor instanceof SiteMonitor running ? running.others() : List.of();
+    }
+
     /** Opens the port, if a standby is configured. */
     public void listen() throws IOException {
-        port = options == null ? null : new StandbyPort(options, this::open);
+        port = options == null ? null : new StandbyPort(options, new PortSource());
     }
 
     /** Applies the certificates and the rate, and returns false if the change needs a restart. */
     public boolean reload(StandbyOptions next) {
         if (port instanceof StandbyPort open && options != null && (next.keys() == null) == (options.keys() == null)) {
             open.configure(next);
+            requireNonNull(monitor).configure(next);
+            copies.forgetStale(System.nanoTime());
             return true;
         }
         return false;
@@ -104,11 +157,17 @@ public final class SourceSite {
      */
     public boolean attach(Engine engine, @Nullable Epoch epoch, SiteHistory previous) {
         closed = false;
-        fenceInterrupted = previous.isFenced() && !previous.isFenceComplete();
+        started = false;
+        fenceInterrupted = previous.state().role() == SiteState.Role.FENCING;
         if (options == null && previous.equals(SiteHistory.EMPTY)) {
             return true;
         }
-        SiteHistory history = previous.withRun(engine.journal().recovery().end());
+        SiteState state = previous.state().open(lineageOf(engine.journal())).compare(others());
+        if (state.incarnation() > 0 && !state.isFenced()
+                && engine.beginIncarnation(state.incarnation(), state.renewal() == SiteState.Renewal.ALL)) {
+            state = state.renewed(SiteState.Renewal.ALL);
+        }
+        SiteHistory history = previous.withState(state).withRun(engine.journal().recovery().end());
         boolean stored = true;
         try {
             documents.store(history);
@@ -116,12 +175,79 @@ public final class SourceSite {
             stored = false; // a broker must start on a full disk, so that its consumers can free space
             LogEvent.SETTINGS_COPY_FAILED.log(LOG, "The standby cannot copy until this succeeds: {}", e.getMessage());
         }
-        if (history.isFenced()) {
-            closed = true;
+        if (state.role() == SiteState.Role.SUPERSEDED) {
+            logSuperseded(state);
+        } else if (state.isFenced()) {
             LogEvent.SITE_FENCED.log(LOG, "This site is fenced, and serves no clients");
         }
-        serving = new Serving(engine, epoch, history, stored, history.isFenceComplete());
+        closed = state.isFenced();
+        connected = !closed;
+        serving = new Serving(engine, epoch, history, stored);
         return !closed;
+    }
+
+    /** A backup keeps the journal's ID, so a restored site also recognizes its successor. */
+    private static long lineageOf(Journal journal) {
+        return 1 + (ByteBuffer.wrap(CryptoFunctions.sha256(journal.id().toString().getBytes(UTF_8))).getLong() >>> 8);
+    }
+
+    /** Call when the attached engine has started all that it will. */
+    public void onStarted() {
+        started = true;
+    }
+
+    private static void logSuperseded(SiteState state) {
+        LogEvent.SITE_SUPERSEDED.log(LOG, "This site is fenced, because the other site was promoted: incarnation {} has"
+                + " superseded {}. Restart this site to make it the standby", state.successor(), state.incarnation());
+    }
+
+    private void onCompared() {
+        try {
+            fenceIfSuperseded(others());
+        } catch (RuntimeException e) {
+            LogEvent.SITE_SUPERSEDED.log(LOG, failureLog, System.nanoTime(),
+                    "A step of this site's fence has failed: {}", e.toString());
+        }
+    }
+
+    /** The clients are closed even if the role cannot be stored. The next call repeats whichever of the two has failed. */
+    private synchronized void fenceIfSuperseded(List<SiteState> others) {
+        if (!started || !(serving instanceof Serving before)) {
+            return;
+        }
+        SiteState next = before.state().compare(others);
+        if (next.role() != SiteState.Role.SUPERSEDED) {
+            return;
+        }
+        if (!next.equals(before.state())) {
+            closed = true;
+            replace(before.with(next, false));
+            logSuperseded(next);
+        }
+        try {
+            storeAgain();
+        } finally {
+            if (connected) {
+                stopServing(before.engine);
+                var _ = before.engine.saveTransientMessages(); // for an export; the promotion has accepted their loss
+            }
+        }
+    }
+
+    private void stopServing(Engine engine) {
+        engine.stopServing(FENCED);
+        connected = false;
+    }
+
+    /** Whether every standby has all that was durable at this {@link System#nanoTime}, or none is configured. */
+    public boolean isCopied(long nanos) {
+        return options == null || copies.allCover(nanos);
+    }
+
+    /** Records that the catalog has started a new generation. */
+    public synchronized void onPlacementsRenewed() {
+        Serving before = requireServing();
+        store(before, before.state().renewed(SiteState.Renewal.PLACEMENTS));
     }
 
     public void detach() {
@@ -141,9 +267,10 @@ public final class SourceSite {
 
     /** Empty unless a standby is configured and this node serves it. */
     public Optional<StandbyView> view() {
+        boolean superseded = serving instanceof Serving current && current.state().role() == SiteState.Role.SUPERSEDED;
         return serving != null && port instanceof StandbyPort open
-                ? Optional.of(new StandbyView(open.recoveryPointAgeMillis(), closed))
-                : closed ? Optional.of(new StandbyView(OptionalLong.empty(), true)) : Optional.empty();
+                ? Optional.of(new StandbyView(open.recoveryPointAgeMillis(), closed, superseded, copies.differences()))
+                : closed ? Optional.of(new StandbyView(OptionalLong.empty(), true, superseded, "")) : Optional.empty();
     }
 
     /** A change after the fence would be missing from a copy that already counts as complete. */
@@ -160,15 +287,17 @@ public final class SourceSite {
     /**
      * Durably stops serving clients and links. Every snapshot that is opened after this returns is final.
      *
+     * @param force whether to fence the site although no standby is current, or its configuration differs
      * @throws IllegalStateException also if a switch would lose messages; the site then stays closed and no snapshot is
      *     final. Another call continues, unless the engine has ended meanwhile.
      */
-    public synchronized void fence() {
+    public synchronized void fence(boolean force) {
         Serving before = requireServing();
         if (options == null) {
             throw new IllegalStateException(NOT_CONFIGURED);
         }
-        if (before.complete) {
+        SiteState begun = before.state().beginFence(force || before.state().isFenced() ? null : standbyObstacle());
+        if (begun.role() != SiteState.Role.FENCING) {
             return;
         }
         if (fenceInterrupted) {
@@ -177,21 +306,34 @@ public final class SourceSite {
                             + " so the transient messages that the fence had not saved may be lost. Accept that with"
                             + " 'sluicemq promote --yes', or cancel the switch with --lift");
         }
-        SiteHistory begun = before.history.withIncompleteFence();
-        documents.store(begun);
+        store(before, begun);
         closed = true;
-        replace(before.with(begun, false));
         LogEvent.SITE_FENCED.log(LOG, "This site is fenced, and closes its connections");
-        before.engine.stopServing(FENCED);
+        stopServing(before.engine);
         long unsaved = before.engine.saveTransientMessages();
         if (unsaved > 0) {
             throw new IllegalStateException("this site serves no clients, but a switch would lose "
                     + CountFormat.format(unsaved, "transient message") + " that it could not save. Repeat the command,"
                     + " cancel it with --lift, or accept the loss with 'sluicemq promote --yes'");
         }
-        SiteHistory fenced = begun.fenced();
-        documents.store(fenced);
-        replace(before.with(fenced, true));
+        store(before, begun.completeFence(SiteHistory.newId()));
+    }
+
+    /** Returns why no standby could take over now, or null. */
+    private @Nullable String standbyObstacle() {
+        if (!copies.awaitNewCopy(CURRENT_WITHIN)) {
+            return "no standby is current: none has completed a new copy within " + CURRENT_WITHIN.toSeconds() + " s";
+        }
+        String differences = copies.differences();
+        return differences.isEmpty() ? null : "the standby's configuration differs in " + differences;
+    }
+
+    private void store(Serving before, SiteState next) {
+        if (requireServing().engine != before.engine) {
+            throw new IllegalStateException("the leader has changed; repeat the command");
+        }
+        documents.store(before.history.withState(next));
+        replace(before.with(next, true));
     }
 
     /** The engine may have been discarded meanwhile. */
@@ -201,22 +343,30 @@ public final class SourceSite {
         }
     }
 
-    /** Lets the next engine serve clients, and returns whether the site was fenced. */
-    public synchronized boolean liftFence() {
+    /**
+     * Lets the next engine serve clients, and returns whether that is a change.
+     *
+     * @param force whether to start a new incarnation, which supersedes the other site
+     */
+    public synchronized boolean liftFence(boolean force) {
+        Optional.ofNullable(monitor).ifPresent(SiteMonitor::compare);
+        fenceIfSuperseded(others());
         Serving before = requireServing();
-        if (before.history.isFenced()) {
-            replace(before.with(before.history, false)); // no further copy may count as final
-            documents.store(before.history.unfenced());
-            replace(before.with(before.history.unfenced(), false));
-            fenceInterrupted = false;
+        SiteState next = force ? before.state().reclaim(SiteHistory.nowMicros()) : before.state().lift();
+        if (next.equals(before.state())) {
+            return false;
         }
-        return before.history.isFenced();
+        if (before.state().isFinal()) { // no further copy may count as final, even if the outcome of the write is unknown
+            replace(before.with(before.state().lift().beginFence(null), before.stored));
+        }
+        store(before, next);
+        fenceInterrupted = false;
+        return true;
     }
 
     private synchronized void storeAgain() {
         if (serving instanceof Serving current && !current.stored) {
-            documents.store(current.history);
-            replace(current.with(current.history, current.complete));
+            store(current, current.state());
         }
     }
 
@@ -247,11 +397,36 @@ public final class SourceSite {
             files.close();
             throw e;
         }
-        SiteHistory history = current.complete ? current.history : current.history.unfenced();
-        return new StandbyPort.Opened(new SiteSnapshot(takenMillis, history, files.manifest(), packed), files);
+        return new StandbyPort.Opened(new SiteSnapshot(takenMillis, current.history, files.manifest(), packed), files);
+    }
+
+    private final class PortSource implements StandbyPort.Source {
+        @Override
+        public StandbyPort.Opened open(long copiedEnd) throws IOException {
+            return SourceSite.this.open(copiedEnd);
+        }
+
+        @Override
+        public SiteState compare(SiteState caller) {
+            return requireNonNull(monitor).onCalled(caller);
+        }
+
+        @Override
+        public void onCopied(String identity, CompletedCopies.Copy copy) {
+            copies.report(identity, copy);
+            if (!copy.differences().isEmpty()) {
+                LogEvent.STANDBY_CONFIGURATION_DIFFERS.log(LOG, differenceLog, System.nanoTime(),
+                        "The standby's configuration differs in {}", copy.differences());
+            }
+            if (serving instanceof Serving current) {
+                current.engine.onCopied();
+            }
+        }
     }
 
     public void close() {
+        started = false;
+        Optional.ofNullable(monitor).ifPresent(SiteMonitor::close);
         Optional.ofNullable(port).ifPresent(StandbyPort::close);
     }
 }

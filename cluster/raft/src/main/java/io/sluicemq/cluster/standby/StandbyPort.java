@@ -1,5 +1,6 @@
 package io.sluicemq.cluster.standby;
 
+import io.sluicemq.base.LogSanitizer;
 import io.sluicemq.cluster.net.NodeHandler;
 import io.sluicemq.cluster.net.NodeNetwork;
 import io.sluicemq.cluster.net.NodeRequest;
@@ -17,8 +18,8 @@ import java.util.concurrent.atomic.AtomicLong;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The port on which a broker serves the two requests of the catch-up copy, and no others. Its callers are not trusted:
- * their connections, requests, snapshots and bytes are limited, and no thread of the broker waits for them. Thread-safe.
+ * The port on which a broker serves the two requests of the catch-up copy and the comparison of sites. Its callers'
+ * connections, requests, snapshots and bytes are limited, and no thread of the broker waits for them. Thread-safe.
  */
 public final class StandbyPort implements AutoCloseable {
 
@@ -28,7 +29,7 @@ public final class StandbyPort implements AutoCloseable {
     public static final Duration TIMEOUT = Duration.ofSeconds(5);
 
     private static final NodeNetwork.PortLimits LIMITS =
-            new NodeNetwork.PortLimits(4, 256, Duration.ofSeconds(15), Duration.ofMillis(50));
+            new NodeNetwork.PortLimits(4, 768, Duration.ofSeconds(15), Duration.ofMillis(50));
 
     private static final long OPEN_NANOS = TimeUnit.MILLISECONDS.toNanos(50);
 
@@ -39,6 +40,11 @@ public final class StandbyPort implements AutoCloseable {
     interface Source {
         /** @throws IOException also if this node does not lead */
         Opened open(long copiedEnd) throws IOException;
+
+        /** Receives the state of the other site, and returns that of this one. Does not block. */
+        SiteState compare(SiteState caller);
+
+        void onCopied(String identity, CompletedCopies.Copy copy);
     }
 
     record Opened(SiteSnapshot snapshot, JournalSnapshot files) {}
@@ -102,6 +108,11 @@ public final class StandbyPort implements AutoCloseable {
         /** The response to a read of the maximum size. G1 collects the heap for every few arrays that are this large. */
         private byte @Nullable [] buffer;
 
+        /** Describes the snapshot that this connection has opened last, as the next request does if it was stored. */
+        private SiteSnapshot.@Nullable Request offered;
+
+        private long offeredNanos;
+
         Session(String identity) {
             this.identity = identity;
         }
@@ -112,6 +123,10 @@ public final class StandbyPort implements AutoCloseable {
                 close();
                 pace(nextOpenNanos, OPEN_NANOS);
                 return open(SiteSnapshot.Request.decode(payload));
+            }
+            if (type == NodeRequest.COMPARE_SITES) {
+                pace(nextOpenNanos, OPEN_NANOS);
+                return SiteProbe.encode(source.compare(SiteProbe.decode(payload)));
             }
             paceBytes(0);
             if (type != NodeRequest.READ_SNAPSHOT) {
@@ -131,7 +146,15 @@ public final class StandbyPort implements AutoCloseable {
         }
 
         private byte[] open(SiteSnapshot.Request request) throws IOException {
+            if (offered != null && offered.takenMillis() == request.takenMillis() && offered.end() == request.end()) {
+                source.onCopied(identity,
+                        new CompletedCopies.Copy(offeredNanos, LogSanitizer.sanitize(request.differences(),
+                                SiteSnapshot.Request.MAX_DIFFERENCES_LENGTH)));
+            }
+            long openedNanos = System.nanoTime();
             Opened opened = source.open(request.end());
+            offered = SiteSnapshot.Request.of(opened.snapshot());
+            offeredNanos = openedNanos;
             files = opened.files();
             if (opened.snapshot().continues(request) && request.takenMillis() <= opened.snapshot().takenMillis()) {
                 recoveryPoints.report(identity, request.takenMillis());

@@ -56,6 +56,19 @@ class SourceSiteTest {
         public void sync() {}
 
         @Override
+        public SiteState replicatedState() {
+            return SiteState.INITIAL;
+        }
+
+        @Override
+        public boolean beginIncarnation(long incarnation, boolean afterLoss) {
+            return afterLoss;
+        }
+
+        @Override
+        public void onCopied() {}
+
+        @Override
         public void stopServing(String reason) {}
 
         @Override
@@ -79,13 +92,13 @@ class SourceSiteTest {
         Broker broker = new Broker(directory);
         try {
             SourceSite site = broker.start(true);
-            assertThatThrownBy(site::fence).hasMessageContaining("1 transient message");
+            assertThatThrownBy(() -> site.fence(true)).hasMessageContaining("1 transient message");
 
             broker.unsaved = 0;
-            site.fence();
+            site.fence(true);
             assertThat(broker.saves).isEqualTo(2);
 
-            broker.start(false).fence();
+            broker.start(false).fence(true);
             assertThat(broker.saves).isEqualTo(2);
         } finally {
             broker.journal.close();
@@ -96,15 +109,15 @@ class SourceSiteTest {
     void shouldNotCompleteAFenceAfterARestartHasDiscardedItsMessages(@TempDir Path directory) throws IOException {
         Broker broker = new Broker(directory);
         try {
-            assertThatThrownBy(broker.start(true)::fence).hasMessageContaining("1 transient message");
+            assertThatThrownBy(() -> broker.start(true).fence(true)).hasMessageContaining("1 transient message");
 
             broker.unsaved = 0;
-            assertThatThrownBy(broker.start(false)::fence).hasMessageContaining("may be lost");
+            assertThatThrownBy(() -> broker.start(false).fence(true)).hasMessageContaining("may be lost");
             SourceSite site = broker.start(false);
-            assertThatThrownBy(site::fence).hasMessageContaining("may be lost");
+            assertThatThrownBy(() -> site.fence(true)).hasMessageContaining("may be lost");
 
-            assertThat(site.liftFence()).isTrue();
-            broker.start(true).fence();
+            assertThat(site.liftFence(false)).isTrue();
+            broker.start(true).fence(true);
         } finally {
             broker.journal.close();
         }

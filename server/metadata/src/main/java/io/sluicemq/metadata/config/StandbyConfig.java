@@ -35,8 +35,10 @@ import org.jspecify.annotations.Nullable;
  * @param address where a broker serves its standby
  * @param sources where a standby finds its source
  * @param tls null for plain TCP
+ * @param secondSite whether an empty data directory becomes a standby even if no source answers
  */
-public record StandbyConfig(HostPort address, List<HostPort> sources, long bytesPerSecond, @Nullable Tls tls) {
+public record StandbyConfig(HostPort address, List<HostPort> sources, long bytesPerSecond, @Nullable Tls tls,
+        boolean secondSite) {
 
     public record Tls(LinkTlsConfig files, KeyManager keys, TrustManager trust) {}
 
@@ -46,14 +48,20 @@ public record StandbyConfig(HostPort address, List<HostPort> sources, long bytes
 
     private static final Option<Integer> PORT =
             Option.of("port", OptionType.INT,
-                    "Port on which a broker listens for its standby. It can only be read from.")
+                    "Port on which a broker listens for its standby, and for a promoted one that fences it.")
                     .between(1, 65535).defaultsTo(7680);
 
     private static final Option<List<String>> SOURCES = Option.of("sources",
             OptionType.listOf(OptionType.STRING.where("a host and a port, such as a.example:7680",
                     text -> parse(text).isPresent())),
-            "Addresses from which `sluicemq standby` copies: the other site's broker, or all nodes of its cluster.")
+            "The other site's broker, or all nodes of its cluster. A standby copies from them, and a broker asks"
+                    + " them whether it has a successor.")
             .defaultsTo(List.of());
+
+    private static final Option<String> INITIAL_ROLE = Option.of("initial-role",
+            OptionType.oneOf(List.of("live", "standby")),
+            "Role of an empty data directory if no broker answers at `sources`. Set `standby` at the second site.")
+            .defaultsTo("live");
 
     private static final Option<Long> RATE =
             Option.of("rate", OptionType.SIZE, "Maximum bytes per second that a broker sends to all its standbys.")
@@ -75,7 +83,7 @@ public record StandbyConfig(HostPort address, List<HostPort> sources, long bytes
 
     static final ConfigSection STANDBY = new ConfigSection("standby",
             "If present, a [standby](../guides/disaster-recovery.md#keep-a-standby) can copy this broker.",
-            HOST, PORT, SOURCES, RATE, TLS);
+            HOST, PORT, SOURCES, INITIAL_ROLE, RATE, TLS);
 
     public StandbyOptions options() {
         return new StandbyOptions(
@@ -110,6 +118,11 @@ public record StandbyConfig(HostPort address, List<HostPort> sources, long bytes
             problems.add(problem(section.location(SOURCES), "standby.sources",
                     "is " + sources + ": expected loopback addresses unless standby.tls is set"));
         }
+        boolean secondSite = section.get(INITIAL_ROLE).equals("standby");
+        if (secondSite && sources.isEmpty()) {
+            problems.add(problem(section.location(INITIAL_ROLE), "standby.initial-role",
+                    "is 'standby': expected standby.sources too"));
+        }
         Tls tls = section.has(TLS) ? readTls(section.section(TLS), problems) : null;
         if (tls != null && cluster != null && cluster.clientTls().trusted().stream().anyMatch(
                 ca -> tls.files.trusted().contains(ca)
@@ -118,7 +131,8 @@ public record StandbyConfig(HostPort address, List<HostPort> sources, long bytes
                     "overlaps with cluster.tls.ca: expected another CA, so that a standby cannot act as a node"));
         }
         ConfigException.throwIfAny(problems);
-        return new StandbyConfig(new HostPort(section.get(HOST), section.get(PORT)), sources, section.get(RATE), tls);
+        return new StandbyConfig(new HostPort(section.get(HOST), section.get(PORT)), sources, section.get(RATE), tls,
+                secondSite);
     }
 
     private static boolean issued(X509Certificate authority, X509Certificate certificate) {

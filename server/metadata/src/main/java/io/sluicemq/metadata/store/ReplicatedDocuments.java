@@ -1,6 +1,7 @@
 package io.sluicemq.metadata.store;
 
 import io.sluicemq.api.admin.ClusterUnavailableException;
+import io.sluicemq.cluster.standby.SiteHistory;
 import io.sluicemq.metadata.SettingChanges;
 import io.sluicemq.shard.catalog.LocalShard;
 import io.sluicemq.store.replica.Epoch;
@@ -13,9 +14,9 @@ import java.util.function.BooleanSupplier;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
-/** Commits documents through Ratis. Each node copies the settings, users and catalog to its files, for backups. */
+/** Commits documents through Ratis. Each node copies the settings, users, catalog and role to its files. */
 public final class ReplicatedDocuments implements DocumentStore {
-    private static final List<String> COPIED = List.of(SETTINGS, USERS, LocalShard.FILE);
+    private static final List<String> COPIED = List.of(SETTINGS, USERS, LocalShard.FILE, SiteHistory.FILE);
 
     private final FileDocuments files;
     private final BooleanSupplier member;

@@ -1,12 +1,5 @@
 package io.sluicemq.hostile.fuzz;
 
-import static io.sluicemq.hostile.fuzz.PrivateMember.constructor;
-import static io.sluicemq.hostile.fuzz.PrivateMember.method;
-import static io.sluicemq.hostile.fuzz.PrivateMember.target;
-import static io.sluicemq.hostile.fuzz.PrivateMember.type;
-import static io.sluicemq.protocol.amqp091.codec.RawFrames.join;
-import static java.nio.charset.StandardCharsets.US_ASCII;
-
 import io.netty.buffer.ByteBuf;
 import io.netty.buffer.ByteBufUtil;
 import io.netty.buffer.Unpooled;
@@ -25,6 +18,7 @@ import io.sluicemq.cluster.net.NodePayload;
 import io.sluicemq.cluster.net.SnapshotRead;
 import io.sluicemq.cluster.standby.SiteHistory;
 import io.sluicemq.cluster.standby.SiteSnapshot;
+import io.sluicemq.cluster.standby.SiteState;
 import io.sluicemq.harness.DeterministicBroker;
 import io.sluicemq.protocol.amqp091.codec.RawArguments;
 import io.sluicemq.store.JournalManifest;
@@ -49,6 +43,13 @@ import java.util.List;
 import java.util.Set;
 import java.util.UUID;
 import javax.security.auth.x500.X500Principal;
+
+import static io.sluicemq.hostile.fuzz.PrivateMember.constructor;
+import static io.sluicemq.hostile.fuzz.PrivateMember.method;
+import static io.sluicemq.hostile.fuzz.PrivateMember.target;
+import static io.sluicemq.hostile.fuzz.PrivateMember.type;
+import static io.sluicemq.protocol.amqp091.codec.RawFrames.join;
+import static java.nio.charset.StandardCharsets.US_ASCII;
 
 /** The input from other shards, cluster nodes and standbys. */
 final class NodeTargets {
@@ -216,7 +217,8 @@ final class NodeTargets {
     private static SiteSnapshot snapshot() throws IOException {
         var journal = new JournalManifest(new UUID(1, 2), 4096, JournalManifest.NO_CHECKPOINT, 0,
                 List.of(new JournalManifest.Segment(0, 8192, 4096)));
-        return new SiteSnapshot(1, new SiteHistory(0, List.of(new SiteHistory.Run(1, 0, true, 0))), journal,
+        return new SiteSnapshot(1, new SiteHistory(SiteState.INITIAL, List.of(new SiteHistory.Run(1, 0, true, 0))),
+                journal,
                 SiteSnapshot.pack(List.of("a"), _ -> new byte[1]));
     }
 

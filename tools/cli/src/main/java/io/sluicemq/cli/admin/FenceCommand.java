@@ -7,7 +7,8 @@ import picocli.CommandLine.Option;
 
 /** {@code sluicemq fence}: the first step of a planned switch to a standby. */
 @Command(name = "fence", description = "Stop serving clients, to switch to the standby without loss.", footer = {
-    "", "The broker stays fenced after a restart. Next, run 'sluicemq promote' at the standby.", "",
+    "", "Refused unless a standby is current and its configuration matches.",
+    "The broker stays fenced after a restart. Next, run 'sluicemq promote' at the standby.", "",
     "  sluicemq fence"
 })
 public final class FenceCommand extends BrokerCommand {
@@ -15,10 +16,13 @@ public final class FenceCommand extends BrokerCommand {
     @Option(names = "--lift", description = "Cancel the switch. The standby must not have been promoted.")
     private boolean lift;
 
+    @Option(names = "--force", description = "Skip the checks of the standby. With --lift, supersede the other site.")
+    private boolean force;
+
     @Override
     public Integer call() {
         return broker.report(api -> {
-            api.post(HttpApiClient.path("fence"), new FenceRequest(!lift));
+            api.post(HttpApiClient.path("fence"), new FenceRequest(!lift, force));
             return lift
                     ? "Lifted the fence. A cluster serves again at once, and a single broker after a restart."
                     : "Fenced. Keep this site running, and run 'sluicemq promote' at the standby.";

@@ -84,8 +84,9 @@ public record BrokerHttpRoutes(BrokerAdmin broker, BrokerSnapshotCache snapshots
     }
 
     private EmptyBody fence(ApiRequest call) {
-        boolean fenced = !Boolean.FALSE.equals(call.body(FenceRequest.class).fenced());
-        ApiException.run(() -> server.setFenced(call.actor(), fenced));
+        FenceRequest request = call.body(FenceRequest.class);
+        boolean fenced = !Boolean.FALSE.equals(request.fenced());
+        ApiException.run(() -> server.setFenced(call.actor(), fenced, Boolean.TRUE.equals(request.force())));
         return new EmptyBody();
     }
 
@@ -148,7 +149,8 @@ public record BrokerHttpRoutes(BrokerAdmin broker, BrokerSnapshotCache snapshots
 
     private static OverviewInfo.StandbyInfo standby(StandbyView standby) {
         return new OverviewInfo.StandbyInfo(standby.fenced(), standby.recoveryPointAgeMillis().isEmpty(),
-                standby.recoveryPointAgeMillis().orElse(0));
+                standby.recoveryPointAgeMillis().orElse(0), standby.superseded(),
+                !standby.configurationDifferences().isEmpty());
     }
 
     /** Includes predeclared exchanges, as RabbitMQ does. */

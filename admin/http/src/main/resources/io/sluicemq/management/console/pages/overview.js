@@ -123,7 +123,9 @@ function health(/** @type {OverviewInfo} */ last) {
             f.plural(counters.slowConsumers, 'slow consumer'),
             '#/events?kind=slow_consumer'),
         standby && row(!standby.missing && standby.recovery_point_age_ms < STANDBY_AGE_MS, recoveryPoint, recoveryPoint),
+        standby?.configuration_differs && row(false, '', 'The configuration of the standby differs; the log names the keys'),
         standby?.fenced && row(false, '', 'This site is fenced, and serves no clients'),
+        standby?.superseded && row(false, '', 'The other site was promoted; restart this one to make it the standby'),
         row(lag < LAG_MS, 'Event loop lag is below ' + LAG_MS + ' ms', 'Event loop lag is ' + Math.round(lag) + ' ms'),
         row(!counters.failedChecks, 'No failed periodic checks', f.plural(counters.failedChecks, 'check') + ' failed: see the log'));
 }

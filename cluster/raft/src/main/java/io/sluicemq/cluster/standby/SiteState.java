@@ -1,0 +1,179 @@
+package io.sluicemq.cluster.standby;
+
+import java.io.IOException;
+import java.util.Collection;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The role and the incarnation of a data directory, and the state machine that changes them. It has no clock, no random
+ * numbers and no I/O. A refused transition throws {@link IllegalStateException}. Immutable.
+ *
+ * <p>Invariant: of two sites with the same lineage, the one with the lower incarnation stops serving when it learns of the
+ * other, and serves again only with a higher one.
+ *
+ * @param lineage identifies the journal from which all copies descend; 0 until a broker has run
+ * @param incarnation 0 until the first promotion, and then about the epoch microseconds of the latest one
+ * @param successor the highest incarnation that has superseded this one, or 0
+ * @param fence identifies a fence that has saved everything, or is 0
+ */
+public record SiteState(Role role, long lineage, long incarnation, long successor, long fence, Renewal renewal) {
+
+    /** The state of a broker that has never had a standby. */
+    public static final SiteState INITIAL = new SiteState(Role.LIVE, 0, 0, 0, 0, Renewal.NONE);
+
+    /** The state of a directory without data. */
+    public static final SiteState EMPTY = INITIAL.withRole(Role.EMPTY);
+
+    private static final long MICROS_PER_SECOND = 1_000_000;
+
+    public enum Role {
+        /** The directory has no data, and its first start decides the role. */
+        EMPTY,
+        LIVE,
+        /** The site serves no clients, but has yet to save its transient messages. */
+        FENCING,
+        /** The site has saved everything for a planned switch. */
+        FENCED,
+        /** The site has fenced itself, because it has found a successor. */
+        SUPERSEDED,
+        STANDBY
+    }
+
+    /** What an incarnation that has lost data must still renew, because others remember the lost part. */
+    public enum Renewal {
+        /** Transfer sequences, stream offsets and placements. */
+        ALL,
+        PLACEMENTS,
+        NONE
+    }
+
+    /** How a process was started. */
+    public enum Start {
+        SERVE,
+        /** {@code sluicemq serve} with {@code standby.initial-role: standby}. */
+        SERVE_AT_SECOND_SITE,
+        STANDBY
+    }
+
+    /** Whether a broker runs on the directory, but serves no clients. */
+    public boolean isFenced() {
+        return role == Role.FENCING || role == Role.FENCED || role == Role.SUPERSEDED;
+    }
+
+    /** Whether a copy that was taken in this state has everything that any site has confirmed. */
+    public boolean isFinal() {
+        return role == Role.FENCED;
+    }
+
+    public boolean isSucceededBy(SiteState other) {
+        return lineage != 0 && lineage == other.lineage && other.incarnation > incarnation;
+    }
+
+    /**
+     * Decides the role in which a process starts. A site gives up its own data only for a successor that answers, and only
+     * if it was fenced before or the operator asks for it.
+     *
+     * @param others the states with which the other site's nodes have answered
+     */
+    public SiteState start(Start command, Collection<SiteState> others) {
+        if (role == Role.EMPTY) {
+            boolean first = command == Start.SERVE && others.stream().noneMatch(each -> each.lineage != 0
+                    && each.role != Role.SUPERSEDED);
+            return withRole(first ? Role.LIVE : Role.STANDBY);
+        }
+        boolean hasSource = others.stream().anyMatch(each -> isSucceededBy(each) && each.role == Role.LIVE);
+        // Only on a promoted directory can 'sluicemq standby' be the command from before the promotion.
+        boolean follows = command == Start.STANDBY ? hasSource || incarnation == 0 : hasSource && isFenced();
+        return follows ? withRole(Role.STANDBY) : compare(others);
+    }
+
+    /** A broker has opened the journal with this lineage. */
+    public SiteState open(long journal) {
+        return new SiteState(role, journal, incarnation, successor, fence, renewal);
+    }
+
+    /** Fences a broker if one of the other sites is its successor. */
+    public SiteState compare(Collection<SiteState> others) {
+        long latest = others.stream().filter(this::isSucceededBy).mapToLong(SiteState::incarnation)
+                .reduce(successor, Math::max);
+        return latest == successor || role == Role.STANDBY
+                ? this
+                : new SiteState(Role.SUPERSEDED, lineage, incarnation, latest, fence, renewal);
+    }
+
+    /** @param obstacle why the standby cannot take over; null if it can, or if the operator forces the fence */
+    public SiteState beginFence(@Nullable String obstacle) {
+        if (isFenced()) {
+            return this;
+        }
+        require(role == Role.LIVE, "this site is not live");
+        require(obstacle == null, "this site keeps serving, because " + obstacle + "; add --force to fence it anyway");
+        return withRole(Role.FENCING);
+    }
+
+    /** @param id positive, and different for each fence */
+    public SiteState completeFence(long id) {
+        return role == Role.FENCING ? new SiteState(Role.FENCED, lineage, incarnation, successor, id, renewal) : this;
+    }
+
+    /** Cancels a planned switch. */
+    public SiteState lift() {
+        require(role != Role.SUPERSEDED, "the other site has been promoted. Restart this site to make it the standby,"
+                + " or add --force to serve its own data instead, which fences the other site");
+        return isFenced() ? new SiteState(Role.LIVE, lineage, incarnation, 0, 0, renewal) : this;
+    }
+
+    /** Makes a broker the successor of every site that it knows of. */
+    public SiteState reclaim(long nowMicros) {
+        require(role == Role.LIVE || isFenced(), "this site has no data of its own");
+        return succeed(nowMicros, Renewal.ALL);
+    }
+
+    /**
+     * Returns the state of a standby that is promoted with a copy of this state.
+     *
+     * @param confirmed whether the source has just confirmed this state; a fence may otherwise have been lifted since
+     */
+    public SiteState promoteCopy(boolean confirmed, long nowMicros) {
+        return succeed(nowMicros, confirmed && isFinal() ? renewal : Renewal.ALL);
+    }
+
+    /** The time orders two successors that do not know of each other. Its fraction separates them if a clock is behind. */
+    private SiteState succeed(long nowMicros, Renewal next) {
+        long least = Math.max(incarnation, successor) + MICROS_PER_SECOND + nowMicros % MICROS_PER_SECOND;
+        return new SiteState(Role.LIVE, lineage, Math.max(least, nowMicros), 0, 0, next);
+    }
+
+    /** Records that a step of the renewal is durable. */
+    public SiteState renewed(Renewal step) {
+        Renewal next = step == Renewal.ALL ? Renewal.PLACEMENTS : Renewal.NONE;
+        return step == renewal ? new SiteState(role, lineage, incarnation, successor, fence, next) : this;
+    }
+
+    private SiteState withRole(Role next) {
+        return new SiteState(next, lineage, incarnation, successor, fence, renewal);
+    }
+
+    private static void require(boolean condition, String refusal) {
+        if (!condition) {
+            throw new IllegalStateException(refusal);
+        }
+    }
+
+    /** Returns one line, which is both stored and sent to the other site. */
+    public String text() {
+        return "role " + role + " lineage " + lineage + " incarnation " + incarnation + " successor " + successor
+                + " fence " + fence + " renewal " + renewal;
+    }
+
+    /** Reads the {@link #text} of a broker's state. */
+    public static SiteState parse(String text) throws IOException {
+        if (!text.matches("role (LIVE|FENCING|FENCED|SUPERSEDED) lineage # incarnation # successor # fence #"
+                .replace("#", "\\d{1,18}") + " renewal (ALL|PLACEMENTS|NONE)")) {
+            throw new IOException("the state of the site is corrupt or has a newer format");
+        }
+        String[] words = text.split(" ", -1);
+        return new SiteState(Role.valueOf(words[1]), Long.parseLong(words[3]), Long.parseLong(words[5]),
+                Long.parseLong(words[7]), Long.parseLong(words[9]), Renewal.valueOf(words[11]));
+    }
+}

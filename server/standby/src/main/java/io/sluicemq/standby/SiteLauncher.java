@@ -1,0 +1,100 @@
+package io.sluicemq.standby;
+
+import io.sluicemq.cluster.ClusterDirectory;
+import io.sluicemq.cluster.ClusterOptions;
+import io.sluicemq.cluster.ClusterProbe;
+import io.sluicemq.cluster.standby.SiteProbe;
+import io.sluicemq.cluster.standby.SiteState;
+import io.sluicemq.datadir.DataDirectory;
+import io.sluicemq.datadir.DataDirectoryException;
+import io.sluicemq.metadata.ReloadableConfig;
+import io.sluicemq.metadata.config.StandbyConfig;
+import io.sluicemq.metadata.config.format.ConfigException;
+import io.sluicemq.server.ServeOptions;
+import io.sluicemq.server.StandaloneServer;
+import io.sluicemq.server.StandbySettings;
+import java.io.IOException;
+import java.io.PrintWriter;
+import java.nio.file.Path;
+import org.jspecify.annotations.Nullable;
+
+import static java.util.Objects.requireNonNull;
+
+/** Runs a data directory in its role, as {@link SiteState#start} decides. */
+public final class SiteLauncher {
+
+    private SiteLauncher() {}
+
+    /** Runs {@code sluicemq serve}, and returns an exit code of {@link StandaloneServer}. */
+    public static int serve(ServeOptions options, PrintWriter out, PrintWriter err) {
+        return run(options, false, out, err);
+    }
+
+    /** Runs {@code sluicemq standby}, and returns an exit code of {@link StandaloneServer}. */
+    public static int standby(ServeOptions options, PrintWriter out, PrintWriter err) {
+        try {
+            var _ = StandbySettings.read(options);
+        } catch (ConfigException e) {
+            return e.report(err);
+        }
+        return run(options, true, out, err);
+    }
+
+    private static int run(ServeOptions options, boolean requested, PrintWriter out, PrintWriter err) {
+        return StandaloneServer.run(options, null, loaded -> {
+            if (prepare(loaded, requested)) {
+                StandbyProcess.runUntilPromoted(options, out);
+            }
+        }, out, err);
+    }
+
+    /**
+     * Decides the role, and returns whether this process must run a standby.
+     *
+     * @param requested whether the command is {@code sluicemq standby}
+     */
+    static boolean prepare(ReloadableConfig.LoadedConfig loaded, boolean requested) throws IOException {
+        Path data = requireNonNull(loaded.config().data());
+        try (var _ = DataDirectory.open(data)) {
+            FormerSite.completeRetirement(data);
+            return DataDirectory.isStandby(data) || decide(data, requireNonNull(loaded.standby()),
+                    requested || loaded.cluster() == null ? null : loaded.cluster().options(), requested);
+        } catch (DataDirectoryException e) {
+            throw new IOException(e.getMessage(), e);
+        }
+    }
+
+    /** @param cluster null unless the nodes share the command, so that only the first may keep the copy */
+    private static boolean decide(Path data, StandbyConfig config, @Nullable ClusterOptions cluster, boolean requested)
+            throws IOException {
+        SiteState own = FormerSite.hasData(data) ? FormerSite.historyOf(data).state() : SiteState.EMPTY;
+        if (own.role() == SiteState.Role.LIVE && !requested && !ClusterDirectory.isMember(data)) {
+            return false; // the broker compares the sites while it recovers its journal
+        }
+        SiteState.Start command = requested
+                ? SiteState.Start.STANDBY
+                : config.secondSite() ? SiteState.Start.SERVE_AT_SECOND_SITE : SiteState.Start.SERVE;
+        SiteState next;
+        try (SiteProbe probe = new SiteProbe()) {
+            next = own.start(command, probe.exchange(config.options(), SiteState.INITIAL).values());
+        }
+        if (next.role() != SiteState.Role.STANDBY) {
+            if (next.isFenced() && !next.equals(own) && ClusterDirectory.isMember(data)) {
+                FormerSite.noteSuperseded(data, next);
+            }
+            return false;
+        }
+        boolean empty = own.role() == SiteState.Role.EMPTY;
+        if (cluster == null) {
+            if (empty) {
+                StandbyDirectory.create(data);
+            }
+            return true;
+        } else if (ClusterProbe.isFirstNode(cluster)) {
+            return !empty || !ClusterProbe.findsMember(cluster); // a node with a new disk returns to its cluster
+        } else if (!empty) {
+            FormerSite.retire(data);
+        }
+        return false;
+    }
+}
