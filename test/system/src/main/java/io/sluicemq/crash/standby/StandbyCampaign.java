@@ -1,16 +1,14 @@
 package io.sluicemq.crash.standby;
 
-import static io.sluicemq.crash.standby.StandbyWorkload.require;
-
+import com.rabbitmq.client.Connection;
 import io.sluicemq.harness.BrokerJvm;
+import io.sluicemq.harness.EmbeddedBroker;
+import io.sluicemq.harness.RealClients;
 import io.sluicemq.harness.ResourceStack;
-import io.sluicemq.standby.StandbyPromotion;
 import io.sluicemq.standby.StandbyPromotion.Consent;
 import io.sluicemq.testkit.FileTrees;
 import io.sluicemq.testkit.TcpProxy;
 import java.io.IOException;
-import java.io.PrintWriter;
-import java.io.StringWriter;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -26,9 +24,14 @@ import picocli.CommandLine;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 
+import io.sluicemq.standby.StandbyPromotion;
+import java.io.PrintWriter;
+import java.io.StringWriter;
+
 /**
  * Kills or fences the source site under load, promotes its standby, and checks the copy with {@link StandbyWorkload}.
- * The promoted process is the next round's source, and the old site its standby, so a round starts only one JVM.
+ * The promoted process is the next round's source, and the old site its standby. A lost site may first return with
+ * its data. {@link RememberedStateWorkload} adds a link and a stream, and {@link ShardedSiteRounds} moves.
  */
 @Command(name = "standby", mixinStandardHelpOptions = true, showDefaultValues = true,
         description = "Destroys or fences a site under load, and checks its promoted standby.")
@@ -53,6 +56,9 @@ public final class StandbyCampaign implements Callable<Integer> {
     @Option(names = "--switches", defaultValue = "40", description = "Planned switches; two go there and back.")
     private int switches;
 
+    @Option(names = "--moves", defaultValue = "12", description = "Switches of two shards around a move.")
+    private int moves;
+
     @Option(names = "--cluster-every", defaultValue = "11", description = "Every Nth source is a cluster; 0 for none.")
     private int clusterEvery;
 
@@ -74,6 +80,8 @@ public final class StandbyCampaign implements Callable<Integer> {
 
     private final List<TcpProxy> paths = new ArrayList<>();
     private Random random;
+    private String settings;
+    private Connection peer;
     private StandbySite source;
     private StandbySite standby;
 
@@ -88,6 +96,9 @@ public final class StandbyCampaign implements Callable<Integer> {
         random = new Random(seed);
         if (rounds + switches > 0) {
             try (ResourceStack resources = new ResourceStack()) {
+                EmbeddedBroker linked = resources.push(EmbeddedBroker.start());
+                peer = resources.push(RealClients.rabbitMq(linked).newConnection());
+                settings = SETTINGS + "\n" + RememberedStateWorkload.settings(linked.port());
                 int[] ports = StandbySite.freePorts();
                 source = resources.push(new StandbySite(directory.resolve("a"), ports[0], BrokerJvm.command()));
                 standby = resources.push(new StandbySite(directory.resolve("b"), ports[1], BrokerJvm.command()));
@@ -96,6 +107,9 @@ public final class StandbyCampaign implements Callable<Integer> {
                 }
                 runRounds();
             }
+        }
+        if (moves > 0) {
+            ShardedSiteRounds.run(directory, moves, random);
         }
         if (pairs > 0) {
             StandbyCostMeasurement.run(directory, standbyParent, measuredNodes, pairs, seconds);
@@ -107,7 +121,7 @@ public final class StandbyCampaign implements Callable<Integer> {
     private void runRounds() throws Exception {
         long start = System.nanoTime();
         Map<String, Integer> counts = new TreeMap<>();
-        source.configure(nodesOf(0), List.of(), SETTINGS, "");
+        source.configure(nodesOf(0), List.of(), settings, "");
         source.startBrokers();
         startStandby(0);
         source.awaitServing();
@@ -130,18 +144,52 @@ public final class StandbyCampaign implements Callable<Integer> {
         return cluster ? StandbySite.MAX_NODES : 1;
     }
 
-    private void startStandby(int round) throws IOException {
+    private void connectSites() {
         for (int node = 0; node < paths.size(); node++) {
             paths.get(node).forwardTo(source.standbyPort(node));
         }
-        standby.configure(nodesOf(round + 1), paths.stream().limit(source.nodes()).map(TcpProxy::port).toList(),
-                SETTINGS, "");
-        standby.startStandby();
+    }
+
+    private void configureOtherSite(int nodes) throws IOException {
+        standby.configure(nodes, paths.stream().limit(source.nodes()).map(TcpProxy::port).toList(), settings, "");
+    }
+
+    private void startStandby(int round) throws IOException {
+        connectSites();
+        configureOtherSite(nodesOf(round + 1));
+        if (round == 0) {
+            standby.startStandby();
+        } else {
+            standby.startFirstNode();
+        }
+    }
+
+    /** Starts the lost site as before its loss. It must fence itself as soon as it can reach its successor. */
+    private String returnLostSite(RememberedStateWorkload remembered) throws Exception {
+        boolean cutOff = random.nextBoolean();
+        configureOtherSite(standby.nodes());
+        if (cutOff) {
+            paths.forEach(path -> path.forwardTo(0));
+            standby.startBrokers();
+            standby.awaitServing();
+            remembered.verifyRefused(standby, source);
+            Connection client = standby.connect();
+            connectSites();
+            standby.await("the site closes its client", () -> !client.isOpen());
+        } else {
+            connectSites();
+            standby.startBrokers();
+        }
+        standby.awaitSuperseded();
+        standby.kill();
+        return cutOff ? ", returned while cut off" : ", returned";
     }
 
     private String runRound(int round, boolean planned, Fault fault) throws Exception {
         StandbyWorkload load = new StandbyWorkload(round);
         load.start(source);
+        RememberedStateWorkload remembered = new RememberedStateWorkload(round, peer);
+        remembered.start(source);
         if (fault == Fault.DELAY) {
             Duration delay = Duration.ofMillis(random.nextInt(5, 25));
             paths.forEach(path -> path.delay(delay));
@@ -151,20 +199,24 @@ public final class StandbyCampaign implements Callable<Integer> {
         inject(fault);
         Thread.sleep(random.nextInt(600));
         load.requireRunning();
+        remembered.requireRunning();
 
-        long point = planned ? switchAsPlanned() : destroySource();
+        long point = planned ? switchAsPlanned(fault) : destroySource();
         load.awaitEnd();
         paths.forEach(path -> path.delay(Duration.ZERO));
         StandbySite former = source;
         source = standby;
         standby = former;
         source.startBrokers();
-        standby.deleteData(planned || random.nextBoolean());
+        source.awaitServing();
+        String outcome = load.verify(source, point) + ", " + remembered.verify(source, point);
+        boolean returns = !planned && random.nextInt(3) > 0;
+        outcome += returns ? returnLostSite(remembered) : "";
+        standby.deleteData(planned || returns);
         if (round + 1 < rounds + switches) {
             startStandby(round + 1);
         }
-        source.awaitServing();
-        return load.verify(source, point);
+        return outcome;
     }
 
     private void inject(Fault fault) throws IOException, InterruptedException {
@@ -196,24 +248,16 @@ public final class StandbyCampaign implements Callable<Integer> {
         source.kill();
         paths.forEach(TcpProxy::reset);
         paths.forEach(path -> path.partition(false, false));
-        String output = promote(Consent.ACCEPT_LOSS);
+        String output = standby.promote(Consent.ACCEPT_LOSS);
         return Math.max(reported, INSTANT.matcher(output).results().map(each -> Instant.parse(each.group())).findFirst()
                 .orElseThrow().toEpochMilli());
     }
 
-    private long switchAsPlanned() throws IOException {
-        source.fence();
+    private long switchAsPlanned(Fault fault) throws IOException {
+        source.fence(fault == Fault.PARTITION);
         paths.forEach(path -> path.partition(false, false));
-        promote(Consent.LOSSLESS);
+        standby.promote(Consent.LOSSLESS);
         source.kill();
         return Long.MAX_VALUE;
-    }
-
-    private String promote(Consent consent) {
-        StringWriter output = new StringWriter();
-        PrintWriter writer = new PrintWriter(output);
-        require(StandbyPromotion.run(standby.data(), consent, false, writer, writer) == 0,
-                "the promotion was refused: " + output);
-        return output.toString();
     }
 }

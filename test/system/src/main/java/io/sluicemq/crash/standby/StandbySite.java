@@ -7,11 +7,14 @@ import io.sluicemq.adminclient.AdminSocketClient;
 import io.sluicemq.adminclient.AdminSocketUnreachableException;
 import io.sluicemq.harness.BrokerUnderTest;
 import io.sluicemq.harness.RealClients;
+import io.sluicemq.standby.StandbyPromotion;
 import io.sluicemq.testkit.ChildJvm;
 import io.sluicemq.testkit.FileTrees;
 import io.sluicemq.testkit.FreePorts;
 import io.sluicemq.testkit.TestDeadline;
 import java.io.IOException;
+import java.io.PrintWriter;
+import java.io.StringWriter;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -21,6 +24,7 @@ import java.util.concurrent.Callable;
 import java.util.concurrent.TimeoutException;
 import java.util.stream.IntStream;
 import tools.jackson.databind.JsonNode;
+import tools.jackson.databind.node.ObjectNode;
 
 /** The processes of one site: a broker, a cluster, or a standby that continues as the first node. Not thread-safe. */
 final class StandbySite implements AutoCloseable {
@@ -52,6 +56,10 @@ final class StandbySite implements AutoCloseable {
 
     int nodes() {
         return nodes;
+    }
+
+    int clientPort() {
+        return firstPort;
     }
 
     int standbyPort(int node) {
@@ -104,6 +112,11 @@ final class StandbySite implements AutoCloseable {
         start("standby");
     }
 
+    /** Starts {@code sluicemq serve} on the first node's directory, whatever its role, and does not wait for it. */
+    void startFirstNode() throws IOException {
+        start("serve");
+    }
+
     /** Starts the nodes that are not running, and does not wait for them. */
     void startBrokers() throws IOException {
         while (processes.size() < nodes) {
@@ -146,18 +159,42 @@ final class StandbySite implements AutoCloseable {
         await("the standby has a new copy", () -> source.recoveryPointMillis() > now);
     }
 
-    void fence() throws IOException {
-        request("POST", "/api/fence");
+    /** @param force whether to skip the wait for a current standby */
+    void fence(boolean force) throws IOException {
+        for (long start = System.nanoTime();;) {
+            try {
+                request("POST", "/api/fence", ApiJson.object().put("force", force));
+                return;
+            } catch (IOException e) { // a standby that lags is a reason for a refusal, but not for a failed fence
+                if (force || get("/api/overview").at("/standby/fenced").asBoolean()
+                        || System.nanoTime() - start > TestDeadline.NANOS) {
+                    throw e;
+                }
+            }
+        }
     }
 
-    private JsonNode get(String path) throws IOException {
-        return request("GET", path);
+    /** Returns the command's output. */
+    String promote(StandbyPromotion.Consent consent) {
+        StringWriter output = new StringWriter();
+        PrintWriter writer = new PrintWriter(output);
+        StandbyWorkload.require(StandbyPromotion.run(data(), consent, false, writer, writer) == 0,
+                "the promotion was refused: " + output);
+        return output.toString();
     }
 
-    private JsonNode request(String method, String path) throws IOException {
+    void awaitSuperseded() throws InterruptedException {
+        await("the site has fenced itself", () -> get("/api/overview").at("/standby/superseded").asBoolean(false));
+    }
+
+    JsonNode get(String path) throws IOException {
+        return request("GET", path, null);
+    }
+
+    JsonNode request(String method, String path, ObjectNode body) throws IOException {
         try {
             AdminSocketClient.Response response =
-                    AdminSocketClient.request(data(), method, path, method.equals("GET") ? null : ApiJson.object());
+                    AdminSocketClient.request(data(), method, path, body);
             if (!response.isSuccess()) {
                 throw new IOException(path + ": " + response.reason());
             }
@@ -167,7 +204,7 @@ final class StandbySite implements AutoCloseable {
         }
     }
 
-    private void await(String expectation, Callable<Boolean> condition) throws InterruptedException {
+    void await(String expectation, Callable<Boolean> condition) throws InterruptedException {
         Exception last = null;
         for (long start = System.nanoTime(); System.nanoTime() - start < TestDeadline.NANOS; Thread.sleep(100)) {
             requireAlive();
