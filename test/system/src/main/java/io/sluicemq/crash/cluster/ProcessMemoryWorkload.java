@@ -33,7 +33,8 @@ record ProcessMemoryWorkload(List<Endpoint> endpoints, SSLContext tls) {
     record Backlog(String name, int clients, int messages, int bodyBytes) {
 
         static Backlog of(String name, int clients, long totalBytes, int bodyBytes) {
-            return new Backlog(name, clients, (int) Math.ceilDiv(totalBytes, (long) clients * bodyBytes), bodyBytes);
+            int messages = (int) Math.ceilDiv(totalBytes, bodyBytes);
+            return new Backlog(name, Math.min(clients, messages), Math.ceilDiv(messages, clients), bodyBytes);
         }
     }
 
