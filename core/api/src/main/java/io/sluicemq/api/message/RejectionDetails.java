@@ -31,6 +31,11 @@ public record RejectionDetails(
         return new RejectionDetails(null, Map::of, 0, millis);
     }
 
+    /** Returns the heap that the annotations and the description use. */
+    public int heapBytes() {
+        return annotationBytes + (description == null ? 0 : Character.BYTES * description.length());
+    }
+
     /** Returns details without annotations. */
     public static RejectionDetails of(@Nullable String description) {
         return description == null ? NONE : new RejectionDetails(description, Map::of, 0);

@@ -57,9 +57,12 @@ public final class DeadLetterBacklog {
 
         /** Excludes a message in memory, which other queues may share, and which is therefore retained separately. */
         int entryBytes() {
-            return (message == null ? Message.OVERHEAD_BYTES : 0) + rejection.annotationBytes();
+            return (message == null ? Message.OVERHEAD_BYTES : 0) + rejection.heapBytes();
         }
     }
+
+    /** Replaces a description, whose presence marks a dead letter that must not be dropped. */
+    private static final RejectionDetails OMITTED = RejectionDetails.of("omitted");
 
     private final QueueState queue;
 
@@ -227,11 +230,11 @@ public final class DeadLetterBacklog {
                 message.charge(), reason, retain(rejection), completion);
     }
 
-    /** Annotations cannot be paged out, so those beyond the queue's share of memory are dropped. */
+    /** Annotations and descriptions cannot be paged out, so those beyond the queue's share of memory are dropped. */
     private RejectionDetails retain(RejectionDetails rejection) {
-        if (rejection.annotationBytes() > 0 && annotationBytes > queue.memory().maxResidentBytes()) {
+        if (rejection.heapBytes() > 0 && annotationBytes > queue.memory().maxResidentBytes()) {
             queue.counters().add(Counter.ANNOTATIONS_DROPPED, 1);
-            return RejectionDetails.of(rejection.description());
+            return rejection.description() == null ? RejectionDetails.NONE : OMITTED;
         }
         return rejection;
     }
@@ -244,7 +247,7 @@ public final class DeadLetterBacklog {
 
     private void count(WaitingDeadLetter deadLetter, long sign) {
         memoryBytes += sign * deadLetter.memoryBytes();
-        annotationBytes += sign * deadLetter.rejection.annotationBytes();
+        annotationBytes += sign * deadLetter.rejection.heapBytes();
         queue.memory().adjust(sign * deadLetter.entryBytes());
     }
 
