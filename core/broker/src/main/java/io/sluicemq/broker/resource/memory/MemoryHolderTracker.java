@@ -1,11 +1,13 @@
 package io.sluicemq.broker.resource.memory;
 
 import io.sluicemq.api.admin.ResourceHolderView;
+import io.sluicemq.api.message.BodyStore;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.base.OneShotTimer;
 import io.sluicemq.base.resource.Holder;
 import io.sluicemq.broker.resource.container.MessageContainer;
+import io.sluicemq.store.ChunkIndex;
 import java.util.Collection;
 import java.util.HashMap;
 import java.util.LinkedHashSet;
@@ -87,7 +89,7 @@ public final class MemoryHolderTracker {
     /** Returns this loop's queues and connections that use the most message memory. */
     public List<ResourceHolderView> largestInMemory() {
         LargestHolders largest = new LargestHolders();
-        queues.forEach(queue -> largest.add(queue, queue.gauges().memoryBytes() + queue.gauges().presettledBytes()));
+        queues.forEach(queue -> largest.add(queue, heldBytes(queue) + queue.gauges().presettledBytes()));
         sessionsInMemory.accept(largest);
         sources.forEach(source -> source.addHolders(largest, false));
         return largest.list();
@@ -127,8 +129,8 @@ public final class MemoryHolderTracker {
     /** Marks a growing queue immediately, because a fast producer could use up the reserve before the next scan. */
     public void onEnqueued(MessageContainer queue) {
         if (alarm && !queue.isRemoved() && !queue.alarm().blocksProducers()
-                && queue.gauges().memoryBytes() > workingSetBytes()) {
-            samples.set(queue.holder(), queue.gauges().memoryBytes());
+                && heldBytes(queue) > workingSetBytes()) {
+            samples.set(queue.holder(), heldBytes(queue));
             mark(queue, !fitsShare(queue));
         }
     }
@@ -159,11 +161,21 @@ public final class MemoryHolderTracker {
         };
         for (MessageContainer queue : queues) {
             // An empty queue may keep an allocated index, which no consumer could release.
-            long held = queue.account().usedMessages() == 0 ? 0 : queue.gauges().memoryBytes();
+            long held = queue.account().usedMessages() == 0 ? 0 : heldBytes(queue);
             add.accept(queue.holder(), held + queue.gauges().presettledBytes());
         }
         sessionUsage.accept(add);
         return usage;
+    }
+
+    /**
+     * Includes the queue's part of the index of chunked bodies. The queue does not know which of its paged messages have
+     * chunks, so the part is the most that its messages could use.
+     */
+    private long heldBytes(MessageContainer queue) {
+        int chunks = Math.clamp(queue.account().usedBytes() / BodyStore.THRESHOLD_BYTES, 0, Integer.MAX_VALUE);
+        long indexBytes = ChunkIndex.heapBytes(Math.clamp(queue.account().usedMessages(), 0, chunks), chunks);
+        return queue.gauges().memoryBytes() + Math.clamp(budget.chunkIndexBytes().sum(), 0, indexBytes);
     }
 
     private boolean fitsShare(MessageContainer queue) {
