@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.sluicemq.api.auth.Authenticator.Peer;
 import io.sluicemq.security.LoginThrottle.Decision;
+import io.sluicemq.testkit.ExceedsLimit;
 import java.time.Duration;
 import java.util.function.IntFunction;
 import org.junit.jupiter.api.Tag;
@@ -125,5 +126,17 @@ class LoginThrottleTest {
         }
         assertThat(decide(new Peer("[2001:db8:1:2:9:9:9:9]:1", false), "ann")).isEqualTo(Decision.REJECT_PAIR);
         assertThat(decide(new Peer("[2001:db8:1:3:0:0:0:1]:1", false), "ann")).isEqualTo(Decision.ALLOW);
+    }
+
+    @Tag("full")
+    @Test
+    @ExceedsLimit("Remembered login failures")
+    void shouldAllowOthersAfterFailuresForMoreNamesThanCounters() {
+        for (int i = 0; i < 20_000; i++) {
+            fail(ATTACKER, "user" + i, 1);
+        }
+
+        assertThat(decide(ATTACKER, "next")).isNotEqualTo(Decision.ALLOW);
+        assertThat(decide(OTHER, "ann")).as("the bystander's login").isEqualTo(Decision.ALLOW);
     }
 }

@@ -14,6 +14,7 @@ import io.sluicemq.api.auth.UserAccess;
 import io.sluicemq.api.auth.UserPrincipal;
 import io.sluicemq.api.shard.ShardNetwork;
 import io.sluicemq.base.SnapshotRef;
+import io.sluicemq.testkit.ExceedsLimit;
 import io.sluicemq.testkit.LogCapture;
 import io.sluicemq.testkit.ManualLoop;
 import java.io.ByteArrayOutputStream;
@@ -467,6 +468,7 @@ class SaslAuthenticatorIT {
 
     @Test
     @org.junit.jupiter.api.Tag("full")
+    @ExceedsLimit("Audit: failed logins")
     void shouldLogRefusalsAtABoundedRateAndCountThem() {
         for (int i = 0; i < 100; i++) {
             login("PLAIN", plain("", "guest", "wrong"), REMOTE);
@@ -480,6 +482,8 @@ class SaslAuthenticatorIT {
                         "Login refused for user 'nobody' from 192.0.2.7:50123 using PLAIN: unknown user (99 similar"
                                 + " lines suppressed)");
         assertThat(authenticator.failures()).isEqualTo(101);
+        login("PLAIN", plain("", "guest", "guest"), LOCAL);
+        assertThat(authenticator.failures()).as("failures after the bystander's login").isEqualTo(101);
     }
 
     @Test

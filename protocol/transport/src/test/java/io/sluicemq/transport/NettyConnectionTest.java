@@ -8,6 +8,7 @@ import io.netty.buffer.UnpooledByteBufAllocator;
 import io.netty.channel.WriteBufferWaterMark;
 import io.sluicemq.api.transport.ProtocolEngine;
 import io.sluicemq.api.transport.TransportConnection;
+import io.sluicemq.testkit.ExceedsLimit;
 import io.sluicemq.testkit.LogCapture;
 import io.sluicemq.testkit.ManualLoop;
 import java.io.IOException;
@@ -318,6 +319,7 @@ class NettyConnectionTest {
     }
 
     @Test
+    @ExceedsLimit("Output to one socket")
     void shouldLimitOutputPerIteration() {
         connect();
         receive("ECHO");
@@ -331,6 +333,8 @@ class NettyConnectionTest {
         loop.run(() -> wire.out().writeByte('.'));
         int all = sentBytes();
         int turns = 1;
+        int[] leftAtOtherTask = {0};
+        loop.execute(() -> leftAtOtherTask[0] = left[0]);
         while (loop.isReady()) {
             loop.runIteration();
             int sent = sentBytes();
@@ -340,6 +344,7 @@ class NettyConnectionTest {
         }
         assertThat(all).isEqualTo(1 + 5 * OutputBuffer.MAX_ITERATION_BYTES / 1000 * 1000);
         assertThat(turns).isGreaterThanOrEqualTo(5);
+        assertThat(leftAtOtherTask[0]).as("unsent output when a bystander's task runs").isPositive();
         assertThat(left[0]).isZero();
     }
 

@@ -13,6 +13,7 @@ import io.sluicemq.base.LoopTimeScheduler;
 import io.sluicemq.base.TaskFailureHandler;
 import io.sluicemq.base.resource.Holder;
 import io.sluicemq.base.resource.ResourceUsage;
+import io.sluicemq.testkit.ExceedsLimit;
 import io.sluicemq.testkit.ShortWait;
 import io.sluicemq.testkit.TestCertificates;
 import io.sluicemq.testkit.TestDeadline;
@@ -216,6 +217,7 @@ class SocketTurnsIT {
     }
 
     @Test
+    @ExceedsLimit("Unsent records that TLS")
     void shouldCloseAClientThatDoesNotReadTheResponsesToItsKeyUpdates() throws Exception {
         listen(true);
         SSLSocket client = secure(connect(), "TLSv1.3");
@@ -227,6 +229,7 @@ class SocketTurnsIT {
                 assertThat(allocator.metric().usedDirectMemory()).isLessThan(8 << 20);
             }
         }).isInstanceOf(IOException.class);
+        assertBystanderLogsIn();
     }
 
     @Test
@@ -243,6 +246,7 @@ class SocketTurnsIT {
     }
 
     @Test
+    @ExceedsLimit("TLS records without")
     void shouldLimitKeyUpdatesBeforeTheLogin() throws Exception {
         listen(true);
         BatchingSocket socket = connect();
@@ -255,6 +259,7 @@ class SocketTurnsIT {
 
         assertThatThrownBy(() -> logIn(client)).isInstanceOfAny(IOException.class, AssertionError.class);
         await().until(() -> listener.counters().open() == 0);
+        assertBystanderLogsIn();
     }
 
     @Test
@@ -398,5 +403,27 @@ class SocketTurnsIT {
         client.shutdownOutput();
 
         await().until(() -> frames.get() == 1);
+    }
+
+    @Tag("extended")
+    @Test
+    @ExceedsLimit("Cached TLS sessions")
+    void shouldAcceptMoreSessionsThanItCaches() throws Exception {
+        listen(true);
+        SSLSocket first = secure(connect(), "TLSv1.2");
+        logIn(first);
+        for (int i = 0; i < 520; i++) {
+            try (Socket socket = connect()) {
+                logIn(secure(socket, "TLSv1.2"));
+            }
+        }
+
+        first.getOutputStream().write(EMPTY_FRAME);
+        await().until(() -> frames.get() == 1);
+        assertBystanderLogsIn();
+    }
+
+    private void assertBystanderLogsIn() throws IOException {
+        logIn(secure(connect(), "TLSv1.3"));
     }
 }

@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.sluicemq.api.admin.BrokerEvent;
 import io.sluicemq.api.blocking.BlockingEpisode;
 import io.sluicemq.api.blocking.BlockingEpisodes;
+import io.sluicemq.testkit.ExceedsLimit;
 import java.util.ArrayList;
 import java.util.List;
 import org.junit.jupiter.api.Tag;
@@ -22,6 +23,7 @@ class ActivityDocumentTest {
     }
 
     @Test
+    @ExceedsLimit("Saved episodes")
     void shouldStayWithinItsLimitWithoutLosingAnIncidentOrAnotherTenant() {
         List<BlockingEpisode> incidents = List.of(episode("noisy", NOW - 7_200_000, 600_000), episode("quiet", 0, 1));
         List<BlockingEpisode> episodes = new ArrayList<>(incidents);
@@ -37,7 +39,7 @@ class ActivityDocumentTest {
 
         ActivityDocument read = JsonMapper.shared().readValue(stored, ActivityDocument.class);
         assertThat(stored.length).isLessThan(2 * ActivityDocument.MAX_PART_BYTES + 200);
-        assertThat(read.blocking().episodes()).containsAll(incidents);
+        assertThat(read.blocking().episodes()).as("the incident and the bystander's episode").containsAll(incidents);
         assertThat(read.blocking().evictions()).extracting(BlockingEpisodes.Eviction::virtualHost)
                 .containsExactly("noisy");
         assertThat(read.events().getFirst().toEvent()).isEqualTo(events.getLast());

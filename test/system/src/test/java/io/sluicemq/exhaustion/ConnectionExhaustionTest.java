@@ -13,6 +13,7 @@ import com.rabbitmq.client.MessageProperties;
 import io.sluicemq.base.resource.Resource;
 import io.sluicemq.harness.BrokerProcess;
 import io.sluicemq.harness.RawMqttClient;
+import io.sluicemq.testkit.ExceedsLimit;
 import io.sluicemq.testkit.TestDeadline;
 import java.io.IOException;
 import java.net.Socket;
@@ -56,6 +57,7 @@ class ConnectionExhaustionTest {
     @Test
     @Tag("extended")
     @Exhausts(resource = Resource.FILE_DESCRIPTORS, by = MANY_SMALL_HOLDERS)
+    @ExceedsLimit({"File descriptors", "HTTP connections"})
     void shouldKeepTheDescriptorsOfTheJournalWhileEveryPortIsFull() throws Exception {
         try (ExhaustedBroker broker = ExhaustedBroker.start(BrokerProcess.probed(256).openFileLimit(1024), CONFIG)) {
             try (StalledSockets leaked = new StalledSockets()) {

@@ -10,6 +10,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import io.sluicemq.base.resource.Resource;
 import io.sluicemq.harness.BrokerProcess;
 import io.sluicemq.harness.RawMqttClient;
+import io.sluicemq.testkit.ExceedsLimit;
 import io.sluicemq.testkit.ShortWait;
 import io.sluicemq.testkit.TestDeadline;
 import java.io.IOException;
@@ -28,8 +29,9 @@ class DirectMemoryExhaustionTest {
     @Test
     @Tag("full")
     @Exhausts(resource = Resource.DIRECT_MEMORY, by = MANY_SMALL_HOLDERS)
+    @ExceedsLimit("Output that the loops")
     void shouldKeepManyStalledSubscribersWithinTheLimit() throws Exception {
-        assertStalledSubscribersFit(32, 130, 10_000);
+        assertIsolatedFromStalledSubscribers(32, 130, 10_000);
     }
 
     /** The output of one connection has a limit of its own, so it takes a few to reach the shared one. */
@@ -37,16 +39,17 @@ class DirectMemoryExhaustionTest {
     @Tag("extended")
     @Exhausts(resource = Resource.DIRECT_MEMORY, by = ONE_LARGE_HOLDER)
     void shouldKeepTheLargestBuffersWithinTheLimit() throws Exception {
-        assertStalledSubscribersFit(32, 12, 120_000);
+        assertIsolatedFromStalledSubscribers(32, 12, 120_000);
     }
 
     @Test
     @Tag("extended")
     void shouldKeepFifteenHundredStalledSubscribersWithinTheDefaultLimit() throws Exception {
-        assertStalledSubscribersFit(256, 1500, 10_000);
+        assertIsolatedFromStalledSubscribers(256, 1500, 10_000);
     }
 
-    private static void assertStalledSubscribersFit(int directMebibytes, int count, int messageBytes) throws Exception {
+    private static void assertIsolatedFromStalledSubscribers(int directMebibytes, int count, int messageBytes)
+            throws Exception {
         try (ExhaustedBroker broker = start(directMebibytes)) {
             try (StalledSockets stalled = new StalledSockets()) {
                 subscribe(broker.port(), stalled, count);
@@ -105,7 +108,7 @@ class DirectMemoryExhaustionTest {
     @Test
     @Tag("full")
     void shouldSendALargeBodyInPartsThatFit() throws Exception {
-        assertStalledSubscribersFit(32, 130, 600_000);
+        assertIsolatedFromStalledSubscribers(32, 130, 600_000);
     }
 
     @Test

@@ -16,6 +16,7 @@ import io.sluicemq.harness.BrokerProcess;
 import io.sluicemq.harness.RawAmqp091Client;
 import io.sluicemq.protocol.amqp091.codec.RawArguments;
 import io.sluicemq.protocol.amqp091.codec.RawFrames;
+import io.sluicemq.testkit.ExceedsLimit;
 import io.sluicemq.testkit.TestDeadline;
 import jakarta.jms.MessageProducer;
 import jakarta.jms.XAConnection;
@@ -195,6 +196,7 @@ class HeapExhaustionTest {
     }
 
     @Test
+    @ExceedsLimit("Headers of incomplete")
     void shouldCloseAChannelOnceTheHeadersOfIncompleteMessagesExceedTheirLimit() throws Exception {
         RawAmqp091Client client = connectRaw();
         int channels = (2 << 20) / 120_000 + 1; // a quarter of message memory
@@ -203,6 +205,7 @@ class HeapExhaustionTest {
         }
 
         assertThat(client.channelCloseCode(channels)).isEqualTo(506);
+        broker.assertServed(ExhaustedBroker.BYSTANDER, "/");
     }
 
     @ParameterizedTest

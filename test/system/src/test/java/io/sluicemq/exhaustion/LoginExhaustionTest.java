@@ -8,6 +8,7 @@ import io.sluicemq.base.resource.Resource;
 import io.sluicemq.harness.BrokerProcess;
 import io.sluicemq.harness.RawMqttClient;
 import io.sluicemq.security.HashedPassword;
+import io.sluicemq.testkit.ExceedsLimit;
 import io.sluicemq.testkit.ShortWait;
 import io.sluicemq.testkit.TcpProxy;
 import io.sluicemq.testkit.TestDeadline;
@@ -40,6 +41,7 @@ class LoginExhaustionTest {
 
     @Test
     @Exhausts(resource = Resource.PASSWORD_HASHING, by = {ONE_LARGE_HOLDER, MANY_SMALL_HOLDERS})
+    @ExceedsLimit("Logins that wait")
     void shouldHashThePasswordsOfOtherUsers() throws Exception {
         String hash = HashedPassword.ofConfigured("hashed").exported().replace("scram:", "");
         try (ExhaustedBroker broker = ExhaustedBroker.start(BrokerProcess.probed(128).temporaryData(), """
@@ -60,6 +62,7 @@ class LoginExhaustionTest {
     @ParameterizedTest
     @ValueSource(ints = {14_000, 1})
     @Exhausts(resource = Resource.IDENTITY_PROVIDER_LOGINS, by = {ONE_LARGE_HOLDER, MANY_SMALL_HOLDERS})
+    @ExceedsLimit("Connections of logins")
     void shouldServeLocalUsersWhileLoginsWaitForTheDirectory(int passwordBytes) throws Exception {
         Resource resource = Resource.IDENTITY_PROVIDER_LOGINS;
         try (ServerSocket silent = new ServerSocket(0, 100, InetAddress.getLoopbackAddress());

@@ -20,6 +20,7 @@ import io.sluicemq.management.http.resource.TraceHttpRoutes;
 import io.sluicemq.management.http.route.ApiRequest;
 import io.sluicemq.management.http.route.HttpRoute;
 import io.sluicemq.management.http.route.ManagementShares;
+import io.sluicemq.testkit.ExceedsLimit;
 import io.sluicemq.testkit.TestDeadline;
 import java.io.IOException;
 import java.lang.reflect.Proxy;
@@ -57,6 +58,7 @@ class ManagementExhaustionTest {
     @Exhausts(resource = Resource.MANAGEMENT_IMPORTS, by = {ONE_LARGE_HOLDER, MANY_SMALL_HOLDERS})
     @Exhausts(resource = Resource.HTTP_REQUESTS, by = {ONE_LARGE_HOLDER, MANY_SMALL_HOLDERS})
     @Exhausts(resource = Resource.MESSAGE_OPERATIONS, by = {ONE_LARGE_HOLDER, MANY_SMALL_HOLDERS})
+    @ExceedsLimit("Slots and buffers")
     void shouldServeAnotherOperator() throws Exception {
         try (ExhaustedBroker started = ExhaustedBroker.start(BrokerProcess.probed(256).temporaryData(), CONFIG);
                 Connection connection = started.connect(TENANT, "/")) {

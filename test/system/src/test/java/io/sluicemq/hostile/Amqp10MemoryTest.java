@@ -4,10 +4,12 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
 import io.sluicemq.harness.BrokerProcess;
+import io.sluicemq.harness.Bystander;
 import io.sluicemq.harness.RawAmqp10Client;
 import io.sluicemq.protocol.amqp10.codec.Amqp10TestFrames;
 import io.sluicemq.protocol.amqp10.codec.Amqp10TestFrames.Frame;
 import io.sluicemq.testkit.ChildJvm;
+import io.sluicemq.testkit.ExceedsLimit;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.security.MessageDigest;
@@ -287,6 +289,7 @@ class Amqp10MemoryTest {
     }
 
     @Test
+    @ExceedsLimit("Pending socket output")
     void shouldBoundDeliveriesToNonReadingPeers() throws Exception {
         broker = BrokerProcess.probed(128).jvmOptions(ChildJvm.QUICK_JIT).start();
         RawAmqp10Client publisher = peer(0).attachSender(0, "q");
@@ -307,10 +310,12 @@ class Amqp10MemoryTest {
         }
         assertThat(TrafficProbe.awaitStall(broker, "bytesOut", MIB)).contains("connections=21,");
         assertMemoryBounded();
+        Bystander.assertProceeds(broker.port());
     }
 
     /** The client sends echoes, begins and attaches without reading the responses. */
     @Test
+    @ExceedsLimit("Responses that a client")
     void shouldBoundUnreadResponses() throws Exception {
         broker = BrokerProcess.probed(128).jvmOptions(ChildJvm.QUICK_JIT).start();
         RawAmqp10Client lazy = peer(SMALL_RECEIVE_BUFFER);
@@ -330,6 +335,7 @@ class Amqp10MemoryTest {
         TrafficProbe.awaitStall(broker, "bytesIn", all.length);
         assertThat(broker.failedTasks()).isZero();
         assertMemoryBounded();
+        Bystander.assertProceeds(broker.port());
         lazy.reset();
         flood.join();
     }

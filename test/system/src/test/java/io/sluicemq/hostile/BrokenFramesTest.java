@@ -2,9 +2,11 @@ package io.sluicemq.hostile;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.sluicemq.harness.Bystander;
 import io.sluicemq.harness.RawAmqp091Client;
 import io.sluicemq.protocol.amqp091.codec.RawFrame;
 import io.sluicemq.protocol.amqp091.codec.RawFrames;
+import io.sluicemq.testkit.ExceedsLimit;
 import java.io.IOException;
 import java.util.Arrays;
 import java.util.LinkedHashMap;
@@ -150,6 +152,7 @@ class BrokenFramesTest {
     }
 
     @Test
+    @ExceedsLimit("Caused by unauthenticated")
     void shouldRateLimitHandshakeErrorLogs() throws IOException {
         for (int i = 0; i < 200; i++) {
             try (RawAmqp091Client peer = RawAmqp091Client.dial(broker.port())) {
@@ -159,6 +162,7 @@ class BrokenFramesTest {
             }
         }
         assertThat(broker.lines()).hasSizeLessThan(30);
+        Bystander.assertProceeds(broker.port());
     }
 
     @Test

@@ -4,12 +4,14 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
 import io.sluicemq.harness.BrokerProcess;
+import io.sluicemq.harness.Bystander;
 import io.sluicemq.harness.RawAmqp091Client;
 import io.sluicemq.harness.RawAmqp10Client;
 import io.sluicemq.protocol.amqp091.codec.RawArguments;
 import io.sluicemq.protocol.amqp091.codec.RawFrames;
 import io.sluicemq.protocol.amqp10.codec.Amqp10TestFrames;
 import io.sluicemq.testkit.ChildJvm;
+import io.sluicemq.testkit.ExceedsLimit;
 import io.sluicemq.testkit.TestDeadline;
 import java.io.IOException;
 import java.nio.file.Path;
@@ -116,6 +118,7 @@ class TopologyFloodTest {
     }
 
     @Test
+    @ExceedsLimit("Routing a publish")
     void shouldYieldBetweenExpensivePublishesAndRefuseOneOverTheLimit() throws IOException {
         String key = "a.".repeat(120);
         try (RawAmqp091Client peer = RawAmqp091Client.withChannel(broker.port());
@@ -135,11 +138,13 @@ class TopologyFloodTest {
                         Amqp10TestFrames.encode(new Data(new byte[1])))));
                 assertThat(sender.skipTo(Disposition.class).getState()).isInstanceOfSatisfying(Rejected.class,
                         rejected -> assertThat(rejected.getError().getDescription()).contains("matching work limit"));
+                Bystander.assertProceeds(broker.port());
             }
         }
     }
 
     @Test
+    @ExceedsLimit("Values in the annotations")
     void shouldRejectAMessageWhoseAnnotationsWouldDecodeToTooManyObjects() throws IOException {
         try (RawAmqp10Client sender = RawAmqp10Client.open(broker.port(), 0)) {
             sender.attachSender(0, "/exchanges/amq.headers");
@@ -148,6 +153,7 @@ class TopologyFloodTest {
             sender.send(Amqp10TestFrames.frame(0, RawAmqp10Client.transfer(0, 0), annotations));
             assertThat(sender.skipTo(Disposition.class).getState()).isInstanceOfSatisfying(Rejected.class,
                     rejected -> assertThat(rejected.getError().getDescription()).contains("65536 values"));
+            Bystander.assertProceeds(broker.port());
         }
     }
 

@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.sluicemq.base.Bound;
 import io.sluicemq.base.LogOrigin;
+import io.sluicemq.testkit.ExceedsLimit;
 import io.sluicemq.testkit.ShortWait;
 import io.sluicemq.testkit.TestDeadline;
 import java.util.ArrayList;
@@ -49,6 +50,7 @@ class LogQueueTest {
     }
 
     @Test
+    @ExceedsLimit("log-lines")
     void shouldDropOnlyTheLinesOfTheLargestClient() {
         long before = Bound.LOG_LINES.count();
         flood(false);
@@ -62,7 +64,8 @@ class LogQueueTest {
 
         long kept = written.stream().filter("noise"::equals).count();
         assertThat(kept).isBetween(1L, (long) LogQueue.CAPACITY_BYTES / TEXT_BYTES);
-        assertThat(written).containsSubsequence("other user", "other host", "other event", "broker", "audit")
+        assertThat(written).as("the bystanders' lines")
+                .containsSubsequence("other user", "other host", "other event", "broker", "audit")
                 .containsOnlyOnce("dropped " + (2 * FLOOD - kept) + " and 0");
         assertThat(Bound.LOG_LINES.count() - before).isEqualTo(2 * FLOOD - kept);
     }

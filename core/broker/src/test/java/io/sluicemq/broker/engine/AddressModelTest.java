@@ -33,6 +33,7 @@ import io.sluicemq.broker.settings.AddressRule;
 import io.sluicemq.broker.settings.AddressSettings;
 import io.sluicemq.broker.settings.SlowConsumerPolicy;
 import io.sluicemq.broker.settings.SlowConsumerSettings;
+import io.sluicemq.testkit.ExceedsLimit;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
@@ -244,6 +245,7 @@ class AddressModelTest {
     }
 
     @Test
+    @ExceedsLimit({"Topic accounts", "topic-accounts"})
     void shouldBoundTopicAccountsAndReuseAnEvictedOneThatIsStillHeld() {
         start(limit("t.*", BLOCK, 5));
         CapacityAccount held = account(TOPICS, "t.held");
@@ -254,6 +256,7 @@ class AddressModelTest {
             }
         });
         assertThat(account(TOPICS, "t.more").name()).isEqualTo("t.*");
+        broker.assertBystanderProceeds();
 
         purge("a");
 

@@ -10,6 +10,7 @@ import io.sluicemq.api.consumer.Delivery.Outcome;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.session.BrokerSession.Transaction;
 import io.sluicemq.broker.engine.TestBroker.TestClient;
+import io.sluicemq.testkit.ExceedsLimit;
 import io.sluicemq.testkit.PagingFault;
 import java.util.List;
 import java.util.Map;
@@ -255,8 +256,10 @@ class AlarmIsolationTest {
     }
 
     @Test
+    @ExceedsLimit("Message memory")
     void shouldPageOutABacklogInsteadOfBlockingItsProducer() {
         scheduleUntilBlocked(producer, "q");
+        broker.assertBystanderProceeds();
         for (int i = 0; i < 200; i++) {
             bystander.publishesConfirmed(persistent("", "own", "x".repeat(4_000))).result();
         }

@@ -18,6 +18,7 @@ import io.sluicemq.broker.settings.AddressLimits;
 import io.sluicemq.broker.settings.AddressRule;
 import io.sluicemq.broker.settings.AddressSettings;
 import io.sluicemq.broker.settings.SlowConsumerPolicy;
+import io.sluicemq.testkit.ExceedsLimit;
 import io.sluicemq.testkit.ManualLoop;
 import java.util.Comparator;
 import java.util.List;
@@ -190,6 +191,7 @@ class BlockingEpisodesTest {
     }
 
     @Test
+    @ExceedsLimit("Blocking episodes")
     void shouldKeepIncidentsWhenOtherEpisodesExceedTheLimit() {
         ManualLoop loop = ManualLoop.single();
         BlockingEpisodeBuffer buffer = new BlockingEpisodeBuffer(loop, 20_000);
@@ -206,7 +208,8 @@ class BlockingEpisodesTest {
         }
 
         BlockingEpisodes history = loop.call(buffer::snapshot);
-        assertThat(history.episodes()).extracting(BlockingEpisode::subject).contains(incident, otherTenant);
+        assertThat(history.episodes()).as("the incident and the bystander's episode")
+                .extracting(BlockingEpisode::subject).contains(incident, otherTenant);
         assertThat(history.evictions()).extracting(BlockingEpisodes.Eviction::virtualHost).containsExactly("a");
         assertThat(buffer.evicted() + history.episodes().size()).isEqualTo(482);
     }

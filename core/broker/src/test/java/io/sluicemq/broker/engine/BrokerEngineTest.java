@@ -17,6 +17,7 @@ import io.sluicemq.broker.engine.TestBroker.RecordingCallback;
 import io.sluicemq.broker.engine.TestBroker.TestClient;
 import io.sluicemq.broker.engine.TestBroker.TestConsumer;
 import io.sluicemq.broker.observe.metrics.BrokerCounters;
+import io.sluicemq.testkit.ExceedsLimit;
 import io.sluicemq.testkit.PagingFault;
 import java.util.List;
 import java.util.Map;
@@ -124,6 +125,7 @@ class BrokerEngineTest {
     }
 
     @Test
+    @ExceedsLimit("Deliveries between a queue")
     void shouldBoundBytesInFlightToASocket() {
         producer.declares("q", Map.of());
         TestConsumer consumer = taker.consumes("q", 0);
@@ -132,6 +134,7 @@ class BrokerEngineTest {
             producer.publishes(message("", "q", large));
         }
         assertThat(consumer.deliveries).hasSize(3);
+        broker.assertBystanderProceeds();
         taker.does(() -> consumer.port.written(consumer.deliveries.get(0).windowBytes()));
         assertThat(consumer.deliveries).hasSize(4);
     }

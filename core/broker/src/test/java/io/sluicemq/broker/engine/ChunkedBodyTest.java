@@ -38,12 +38,14 @@ import io.sluicemq.broker.settings.AddressFullPolicy;
 import io.sluicemq.broker.settings.AddressRule;
 import io.sluicemq.broker.settings.AddressSettings;
 import io.sluicemq.store.Journal;
+import io.sluicemq.testkit.ExceedsLimit;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Consumer;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
@@ -192,6 +194,7 @@ class ChunkedBodyTest {
     }
 
     @Test
+    @ExceedsLimit("Chunks of large bodies")
     void shouldStopAWriterBeforeItFillsTheBuffersThatSmallMessagesNeed() {
         start(SETUP);
         broker.pauseDisk();
@@ -199,6 +202,7 @@ class ChunkedBodyTest {
         client.publishes(JournaledTestBroker.persistent("q", "small"));
 
         assertThat(count(Counter.PARTIAL_BODY_BYTES)).isBetween(1L, 64L << 10);
+        broker.assertBystanderProceeds("/", false);
         assertThat(TestBroker.text(client.gets("q"))).isEqualTo("small");
         broker.resumeDisk();
         large.result();
@@ -280,6 +284,7 @@ class ChunkedBodyTest {
     }
 
     @Test
+    @ExceedsLimit("Partial uploads")
     void shouldFailAnUploadThatFillsTheDiskItself() {
         start(new Setup(2, JournaledTestBroker.SMALL.withMaxBytes(320 << 10)));
         Upload small = uploadPart(10_000);
@@ -289,6 +294,7 @@ class ChunkedBodyTest {
 
         assertThat(large.error).isInstanceOf(BrokerError.Unavailable.class);
         assertThat(small.error).isNull();
+        broker.assertBystanderProceeds();
         client.publishesConfirmed(JournaledTestBroker.persistent("q", "next")).result();
     }
 
@@ -316,6 +322,7 @@ class ChunkedBodyTest {
     }
 
     @Test
+    @ExceedsLimit("Chunks read ahead")
     void shouldBoundTheMemoryOfStalledReaders() {
         start(SETUP.withMemory(4 << 20));
         publish(to("q", true)).result();
@@ -327,6 +334,7 @@ class ChunkedBodyTest {
             client.does(downloads.getLast()::onReadable);
         }
         assertThat(broker.messageBytes()).isLessThan(140 << 10);
+        broker.assertBystanderProceeds();
 
         client.does(() -> downloads.forEach(each -> {
             each.withheldBytes = 0;
@@ -583,5 +591,24 @@ class ChunkedBodyTest {
         assertThat(loaded.body()).isEqualTo(CONTENT);
         assertThat(loaded.group()).isEqualTo("g");
         assertNothingLeft();
+    }
+
+    @Tag("full")
+    @Test
+    @ExceedsLimit("The index of chunked bodies")
+    void shouldBlockOnlyTheProducerWhoseChunkIndexFillsTheMemory() {
+        start(SETUP.withMemory(160 << 10));
+        byte[] content = new byte[130 << 10];
+        for (int i = 0; client.lowCalls == 0; i++) {
+            assertThat(i).as("bodies before the alarm").isLessThan(600);
+            upload(to("q", true), content, message -> client.publish(message, new RecordingCallback<>()));
+            broker.advanceMillis(15); // the period of the samples during an alarm
+        }
+
+        assertThat(broker.messageBytes()).isLessThan(160 << 10);
+        int home = broker.queue("q").loop().index();
+        var largest = broker.loops.get(home).call(broker.engine.context(home).memory().holders()::largestInMemory);
+        assertThat(largest).as("the index counts against the queue").anyMatch(holder -> holder.bytes() > 24 << 10);
+        broker.assertBystanderProceeds();
     }
 }

@@ -15,6 +15,7 @@ import io.sluicemq.base.resource.Resource;
 import io.sluicemq.base.resource.ResourceLedger;
 import io.sluicemq.broker.engine.TestBroker.TestClient;
 import io.sluicemq.broker.engine.TestBroker.TestConsumer;
+import io.sluicemq.testkit.ExceedsLimit;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -30,10 +31,12 @@ class ConnectionMemoryTest {
     private final TestClient client = broker.connect(0);
 
     @Test
+    @ExceedsLimit("Connection memory")
     void shouldRefuseOnlyTheLargeHolderAndReleaseEverythingOnClose() {
         memory.capacity(1 << 20);
         client.does(() -> IntStream.range(0, 2000).forEach(i -> client.client.openChannel()));
         client.does(() -> assertThat(client.client.openChannel()).isInstanceOf(BrokerError.Overloaded.class));
+        broker.assertBystanderProceeds();
 
         TestClient bystander = broker.connectNamed(1, "bystander");
         long before = memory.used();
@@ -119,6 +122,7 @@ class ConnectionMemoryTest {
     }
 
     @Test
+    @ExceedsLimit("Cached routes")
     void shouldRouteWithoutCachingBeyondAQuarterOfTheShare() {
         memory.capacity(100 << 10);
         client.binds("amq.fanout", client.declares("q", Map.of()));
@@ -127,9 +131,11 @@ class ConnectionMemoryTest {
 
         assertThat(client.depth("q")).isEqualTo(200);
         assertThat(memory.used()).isBetween(15L << 10, 25L << 10);
+        broker.assertBystanderProceeds();
     }
 
     @Test
+    @ExceedsLimit({"Unwritten direct replies", "direct-replies"})
     void shouldDropUnreadDirectRepliesAtTheShareOfTheirConnection() {
         ResourceLedger unread = broker.engine.context(0).memory().budget().of(Resource.UNACKNOWLEDGED_MEMORY);
         unread.capacity(1 << 20);
@@ -140,6 +146,7 @@ class ConnectionMemoryTest {
                 .forEach(_ -> client.publishes(TestBroker.message("", address.name(), "x".repeat(32 << 10))));
 
         assertThat(replies.deliveries).hasSizeBetween(20, 26);
+        broker.assertBystanderProceeds();
         client.does(address::close);
         assertThat(unread.used()).isZero();
     }

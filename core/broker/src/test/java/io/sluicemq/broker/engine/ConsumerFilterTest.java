@@ -13,6 +13,7 @@ import io.sluicemq.broker.engine.TestBroker.RecordingCallback;
 import io.sluicemq.broker.engine.TestBroker.TestClient;
 import io.sluicemq.broker.engine.TestBroker.TestConsumer;
 import io.sluicemq.broker.observe.metrics.BrokerCounters;
+import io.sluicemq.testkit.ExceedsLimit;
 import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
 import java.util.List;
@@ -428,5 +429,21 @@ class ConsumerFilterTest {
         TestConsumer browser = consumer(taker, spec("q", null, true), false);
         limit(browser, Long.MAX_VALUE);
         assertThat(browser.texts()).isEqualTo(texts(IntStream.range(3000, 3010)));
+    }
+
+    @Test
+    @ExceedsLimit("A queue's scan")
+    void shouldConfirmOthersDuringALongScan() {
+        TestBroker inMemory = new TestBroker(1);
+        TestClient client = inMemory.connect(0);
+        client.declares("q", Map.of());
+        client.does(() -> IntStream.range(0, 30_000)
+                .forEach(_ -> client.producers().publish(message("", "q", "m1"), null)));
+        Every none = new Every(2, 0);
+        TestConsumer consumer = consumer(client, spec("q", none, false), true);
+
+        inMemory.assertBystanderOvertakes(() -> consumer.port.limit(1), () -> none.looks);
+
+        assertThat(none.looks).isEqualTo(30_000);
     }
 }

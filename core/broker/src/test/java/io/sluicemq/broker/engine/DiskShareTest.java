@@ -26,6 +26,7 @@ import io.sluicemq.broker.journal.BrokerJournal;
 import io.sluicemq.broker.journal.SessionRecord;
 import io.sluicemq.broker.queue.Queue;
 import io.sluicemq.broker.settings.AddressLimits;
+import io.sluicemq.testkit.ExceedsLimit;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
@@ -117,6 +118,7 @@ class DiskShareTest {
 
     @ParameterizedTest
     @ValueSource(longs = {0, Long.MAX_VALUE / 4})
+    @ExceedsLimit("Disk space of a holder")
     void shouldBlockOnlyTheProducersOfAForgottenQueue(long notBeforeMillis) {
         start(SETUP);
 

@@ -10,6 +10,7 @@ import io.sluicemq.broker.queue.Queue;
 import io.sluicemq.broker.settings.AddressFullPolicy;
 import io.sluicemq.broker.settings.AddressRule;
 import io.sluicemq.broker.settings.AddressSettings;
+import io.sluicemq.testkit.ExceedsLimit;
 import java.util.List;
 import java.util.Map;
 import java.util.SplittableRandom;
@@ -27,15 +28,21 @@ class FanOutWorkTest {
     }
 
     @Test
+    @ExceedsLimit("Publishes in flight between")
     void shouldLimitTheSmallEnqueuesInFlightToAnotherLoop() {
+        TestClient other = broker.connectNamed(0, "other");
+        other.declares("own", Map.of());
+        var confirm = new TestBroker.RecordingCallback<Void>();
         boolean[] congested = new boolean[1];
 
         client.does(() -> {
             publish(200);
             congested[0] = client.producers().flow().congestion(() -> {}) != null;
+            other.publish(TestBroker.message("", "own", "m"), confirm);
         });
 
         assertThat(congested[0]).isTrue();
+        assertThat(confirm.done && confirm.error == null).as("the bystander's publish is confirmed").isTrue();
     }
 
     @Test

@@ -18,6 +18,7 @@ import io.sluicemq.broker.settings.AddressConfigKeys;
 import io.sluicemq.broker.settings.AddressFullPolicy;
 import io.sluicemq.broker.settings.AddressRule;
 import io.sluicemq.broker.settings.AddressSettings;
+import io.sluicemq.testkit.ExceedsLimit;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -114,6 +115,7 @@ class HeldTopicsTest {
 
     @ParameterizedTest
     @ValueSource(booleans = {false, true})
+    @ExceedsLimit("Patterns that a sender")
     void shouldHoldAllTopicsIfThePatternsExceedALimit(boolean many) {
         openSender();
         publish("t.free", "free");
@@ -122,6 +124,7 @@ class HeldTopicsTest {
                 ? IntStream.range(0, 10_000).mapToObj(i -> "other." + i).toArray(String[]::new)
                 : new String[] {"x".repeat(1025)});
         assertThat(take(1)).isEmpty();
+        broker.assertBystanderProceeds();
 
         hold("t.other");
         assertThat(take(1)).containsExactly("free");
@@ -243,5 +246,17 @@ class HeldTopicsTest {
 
         broker.advanceMillis(200);
         assertThat(stream.heldTopics()).isEmpty();
+    }
+
+    @Test
+    @ExceedsLimit("Excess of a full subscription")
+    void shouldBlockALinkThatIgnoresItsHeldTopics() {
+        InboundSequence stream = overdraw("full", "t.a");
+
+        List<RecordingCallback<Void>> sent = IntStream.range(0, 10).mapToObj(_ -> receive(stream, "t.a")).toList();
+
+        assertThat(sent.getLast().done).isFalse();
+        assertThat(client.depth("full")).isEqualTo(2 + 2 * MAX_IN_TRANSIT);
+        broker.assertBystanderProceeds();
     }
 }

@@ -18,6 +18,7 @@ import io.sluicemq.broker.settings.AddressRule;
 import io.sluicemq.broker.settings.AddressSettings;
 import io.sluicemq.broker.settings.SlowConsumerTopicRules;
 import io.sluicemq.broker.settings.VirtualHostPolicies;
+import io.sluicemq.testkit.ExceedsLimit;
 import java.util.List;
 import java.util.Map;
 import org.junit.jupiter.api.Test;
@@ -169,6 +170,7 @@ class InboundSequenceTest {
     }
 
     @Test
+    @ExceedsLimit("Marks")
     void shouldLimitTheMarksOfAUser() {
         TestClient user = new TestBroker(1).connect(0);
         String name = "x".repeat(1000);
@@ -180,6 +182,7 @@ class InboundSequenceTest {
         assertThat(last.opened.error()).isInstanceOf(BrokerError.LimitReached.class);
 
         assertThat(user.broker.engine.topologyMemory().used()).isGreaterThan(8_000_000);
+        user.broker.assertBystanderProceeds();
         first.closes(true);
 
         assertThat(new TestInboundSequence(user, name).mark()).isZero();

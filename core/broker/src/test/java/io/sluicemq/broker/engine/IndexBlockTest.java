@@ -20,6 +20,7 @@ import io.sluicemq.api.producer.Producer;
 import io.sluicemq.broker.engine.TestBroker.TestClient;
 import io.sluicemq.broker.engine.TestBroker.TestConsumer;
 import io.sluicemq.store.disk.Disk;
+import io.sluicemq.testkit.ExceedsLimit;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Comparator;
@@ -120,10 +121,13 @@ class IndexBlockTest {
 
     @ParameterizedTest
     @ValueSource(booleans = {false, true})
+    @ExceedsLimit({"A queue's ready messages in memory", "The index of a queue's paged",
+        "The index of a queue's scheduled"})
     void shouldKeepMemoryAndCheckpointsSmallAsTheBacklogGrows(boolean scheduled) {
         start(Map.of());
         fill(20 * COUNT, i -> scheduled ? scheduled(i) : JournaledTestBroker.persistent("q", "x".repeat(delayOf(i))));
         assertThat(broker.messageBytes()).isLessThan(48 << 10);
+        broker.assertBystanderProceeds();
 
         use(broker.stopAndReopen());
 

@@ -11,6 +11,7 @@ import io.sluicemq.broker.engine.TestBroker.TestClient;
 import io.sluicemq.broker.settings.AddressFullPolicy;
 import io.sluicemq.broker.settings.AddressRule;
 import io.sluicemq.broker.settings.AddressSettings;
+import io.sluicemq.testkit.ExceedsLimit;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -103,10 +104,12 @@ class InputBudgetTest {
     }
 
     @Test
+    @ExceedsLimit("The input of all connections")
     void shouldNotDelayAnotherVirtualHostOrASmallHolder() {
         List<Upload> stalled = uploads(100);
         stall(stalled);
         assertThat(stalled.getLast().client.awaitsInputMemory).isTrue();
+        broker.assertBystanderProceeds("other");
 
         Upload bystander = new Upload("other");
         bystander.read();

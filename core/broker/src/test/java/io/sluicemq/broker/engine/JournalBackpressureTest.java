@@ -16,6 +16,7 @@ import io.sluicemq.broker.engine.TestBroker.RecordingCallback;
 import io.sluicemq.broker.engine.TestBroker.TestClient;
 import io.sluicemq.broker.engine.TestBroker.TestConsumer;
 import io.sluicemq.store.JournalState;
+import io.sluicemq.testkit.ExceedsLimit;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -99,6 +100,7 @@ class JournalBackpressureTest {
     }
 
     @Test
+    @ExceedsLimit("Unwritten bytes")
     void shouldNotDelayTransientQueuesWhileOthersWaitForTheJournal() {
         producer.declaresDurable("q", Map.of());
         producer.declares("t", Map.of());
@@ -106,6 +108,7 @@ class JournalBackpressureTest {
         producer.does(() -> numbered("m", 50)
                 .forEach(text -> producer.client.producers().publish(persistent("q", text), null)));
         assertThat(broker.engine.context(0).storage().journalBackpressure().hasWaitingWrites()).isTrue();
+        broker.assertBystanderProceeds("/", false);
         assertThat(producer.publishesConfirmed(message("", "t", "now")).done).isTrue();
         assertThat(taker.consumes("t", 0).texts()).containsExactly("now");
         broker.resumeDisk();

@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.sluicemq.broker.eventloop.LoopStorage;
 import io.sluicemq.store.JournalReadCallback;
+import io.sluicemq.testkit.ExceedsLimit;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
@@ -53,6 +54,7 @@ class JournalReadSchedulerTest {
     }
 
     @Test
+    @ExceedsLimit("Reads in flight")
     void shouldServeAnotherHostAfterTwoBatchesHoweverManyQueuesWait() {
         for (int i = 0; i < 200; i++) {
             read("scanner", "stream-" + i, BATCH_BYTES, cold);
@@ -60,7 +62,7 @@ class JournalReadSchedulerTest {
         read("bystander", "backlog", BATCH_BYTES, cold);
         broker.settle();
 
-        assertThat(completed).hasSize(201).startsWith("stream-0", "stream-1", "backlog");
+        assertThat(completed).as("the bystander's turn").hasSize(201).startsWith("stream-0", "stream-1", "backlog");
     }
 
     @Test

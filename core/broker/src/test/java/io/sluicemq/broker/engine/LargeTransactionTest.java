@@ -16,6 +16,7 @@ import io.sluicemq.broker.engine.TestBroker.TestClient;
 import io.sluicemq.broker.settings.AddressFullPolicy;
 import io.sluicemq.broker.settings.AddressRule;
 import io.sluicemq.broker.settings.AddressSettings;
+import io.sluicemq.testkit.ExceedsLimit;
 import io.sluicemq.testkit.ManualLoop;
 import java.util.ArrayList;
 import java.util.List;
@@ -242,6 +243,7 @@ class LargeTransactionTest {
     }
 
     @Test
+    @ExceedsLimit("A transaction's messages")
     void shouldLimitTheQueueEntriesOfOneCommit() {
         client = new TestBroker(1, 1L << 40).connect(0);
         for (int i = 0; i < 200; i++) {
@@ -254,6 +256,7 @@ class LargeTransactionTest {
                 transaction.publish(TestBroker.message("amq.fanout", "", "m"));
             }
         });
+        client.broker.assertBystanderProceeds();
         assertThat(commit().error()).asString().contains("queue entries in a transaction");
     }
 

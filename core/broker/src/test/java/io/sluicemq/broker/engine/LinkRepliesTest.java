@@ -18,6 +18,7 @@ import io.sluicemq.broker.engine.TestBroker.TestClient;
 import io.sluicemq.broker.settings.AddressFullPolicy;
 import io.sluicemq.broker.settings.AddressRule;
 import io.sluicemq.broker.settings.AddressSettings;
+import io.sluicemq.testkit.ExceedsLimit;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -131,6 +132,7 @@ class LinkRepliesTest {
     }
 
     @Test
+    @ExceedsLimit("Excess of a full reply")
     void shouldHoldBackOnlyTheRepliesForAFullQueueAndBoundTheirExcess() {
         broker.engine.addressSettings(new AddressSettings(List.of(
                 AddressRule.of("#").with(MAX_SIZE_MESSAGES, 1L).with(ADDRESS_FULL_POLICY, AddressFullPolicy.BLOCK))));
@@ -146,6 +148,7 @@ class LinkRepliesTest {
         receive(receiver, other).result();
 
         assertThat(sent).extracting(each -> each.done).containsExactly(true, true, true, false, false);
+        broker.assertBystanderProceeds();
         assertThat(requester.depth(other)).isEqualTo(1);
         assertThat(receiver.heldTopics()).containsExactly(LinkQueueSpec.replyTopic(full));
         assertThat(receiver.describeHeldTopics()).isEqualTo("replies wait for 1 full reply queue");

@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.sluicemq.base.LoopTimeScheduler;
 import io.sluicemq.base.resource.Holder;
+import io.sluicemq.testkit.ExceedsLimit;
 import io.sluicemq.testkit.ManualLoop;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
@@ -47,6 +48,7 @@ class LoopTimeTest {
 
     @ParameterizedTest
     @ValueSource(ints = {1, 100})
+    @ExceedsLimit("Event-loop time")
     void shouldGiveEachUserTheSameTimeWhateverItsConnections(int connections) {
         List<BusyConnection> greedy = Stream.generate(() -> new BusyConnection(GREEDY)).limit(connections).toList();
         BusyConnection other = new BusyConnection(Holder.virtualHost("/").user("other"));
@@ -56,7 +58,8 @@ class LoopTimeTest {
             assertThat(loop.nanoTime() - start).isLessThanOrEqualTo(10 * STEP_NANOS);
         }
 
-        assertThat(greedy.stream().mapToInt(each -> each.steps).sum()).isEqualTo(other.steps);
+        assertThat(greedy.stream().mapToInt(each -> each.steps).sum()).as("as many steps as the bystander")
+                .isEqualTo(other.steps);
         assertThat(greedy).allMatch(each -> each.steps >= other.steps / connections / 2);
         assertThat(LoopTimeScheduler.usageOf(List.of(scheduler)).holders())
                 .anyMatch(each -> each.holder().equals(GREEDY) && each.limited());

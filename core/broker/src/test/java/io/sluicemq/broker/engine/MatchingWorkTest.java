@@ -19,6 +19,7 @@ import io.sluicemq.broker.engine.TestBroker.TestConsumer;
 import io.sluicemq.broker.settings.AddressFullPolicy;
 import io.sluicemq.broker.settings.AddressRule;
 import io.sluicemq.broker.settings.AddressSettings;
+import io.sluicemq.testkit.ExceedsLimit;
 import java.util.List;
 import java.util.Map;
 import java.util.SplittableRandom;
@@ -238,6 +239,7 @@ class MatchingWorkTest {
     }
 
     @Test
+    @ExceedsLimit("Routing a dead letter")
     void shouldHoldADeadLetterWhoseRoutingExceedsTheLimit() {
         client.declares("costly", Map.of());
         client.declares("dead", Map.of());
@@ -248,6 +250,7 @@ class MatchingWorkTest {
                 "x-dead-letter-routing-key", "a.".repeat(50_000)));
         client.publishesConfirmed(message("", "q", "m0")).result();
         assertThat(client.depth("dead")).isZero();
+        broker.assertBystanderProceeds();
 
         client.<Long>asks(reply -> client.client.topology().deleteQueue("costly", false, false, reply)).result();
 
@@ -268,5 +271,16 @@ class MatchingWorkTest {
         });
 
         assertThat(client.depth("dead")).isEqualTo(100);
+    }
+
+    @Test
+    @ExceedsLimit("The selectors of the subscriptions")
+    void shouldConfirmOthersWhileAMessageIsBeingRouted() {
+        subscribeExpensively();
+
+        broker.assertBystanderOvertakes(() -> client.producers().publish(message("amq.fanout", "", "m2"), null),
+                () -> even.looks);
+
+        assertThat(client.depth("q29")).isOne();
     }
 }

@@ -12,6 +12,7 @@ import io.sluicemq.base.Bound;
 import io.sluicemq.base.resource.Resource;
 import io.sluicemq.broker.engine.TestBroker.TestClient;
 import io.sluicemq.broker.engine.TestBroker.TestConsumer;
+import io.sluicemq.testkit.ExceedsLimit;
 import java.util.Map;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
@@ -228,6 +229,7 @@ class MessageGroupTest {
     }
 
     @Test
+    @ExceedsLimit("message-groups")
     void shouldEvictOnlyItsOldestSettledGroupsWhenMemoryIsShort() {
         declares();
         var topology = broker.engine.context(0).memory().budget().of(Resource.TOPOLOGY_MEMORY);
@@ -244,6 +246,7 @@ class MessageGroupTest {
         assertThat(busy.deliveries).hasSize(1000);
         assertThat(topology.used()).isLessThan(used + (32 << 10));
         assertThat(Bound.MESSAGE_GROUPS.count() - evicted).isGreaterThan(500);
+        broker.assertBystanderProceeds();
         cancels(busy);
         cancels(unsettled);
         unsettled.settles(0, Outcome.ACCEPTED);

@@ -10,6 +10,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.admin.AdminCaller;
 import io.sluicemq.api.admin.BrokerAdmin;
+import io.sluicemq.api.admin.Counter;
 import io.sluicemq.api.admin.HistoryQuery;
 import io.sluicemq.api.admin.MessageAction;
 import io.sluicemq.api.admin.MessageAdmin;
@@ -38,6 +39,7 @@ import io.sluicemq.broker.engine.TestBroker.TestConsumer;
 import io.sluicemq.broker.settings.AddressFullPolicy;
 import io.sluicemq.broker.settings.AddressRule;
 import io.sluicemq.broker.settings.AddressSettings;
+import io.sluicemq.testkit.ExceedsLimit;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
@@ -46,6 +48,7 @@ import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
@@ -422,5 +425,77 @@ class MessageHistoryTest {
         assertThat(refusal).isInstanceOf(BrokerError.Locked.class);
         assertThat(failureOf(replay(ANN, "private", query("", ""), "to"))).isEqualTo(refusal);
         assertThat(client.depth("to")).isZero();
+    }
+
+    @Tag("full")
+    @Test
+    @ExceedsLimit("Events in one trace")
+    void shouldOmitTheMiddleOfALongTrace() {
+        start(HISTORY);
+        send("q", "loop");
+        send("to", "other");
+        IntStream.range(0, 600).forEach(_ -> client.settles(client.gets("q"), Outcome.REQUEUED));
+
+        assertThat(trace("loop")).matches(trace -> !trace.complete() && trace.events().size() <= 1000);
+        assertThat(trace("other").complete()).as("the bystander's trace is complete").isTrue();
+    }
+
+    @Tag("full")
+    @Test
+    @ExceedsLimit("State of a trace")
+    void shouldFailATraceThatExceedsItsMemory() {
+        start(HISTORY);
+        send("to", "other");
+        IntStream.range(0, 10).forEach(_ -> send("q", numbers(300)));
+
+        assertThat(failureOf(admin.trace(ANN, "/", query("", "")))).asString().contains("exceeds its share");
+        assertThat(trace("other").complete()).as("the bystander's trace is complete").isTrue();
+    }
+
+    @Test
+    @ExceedsLimit("Cached history settings")
+    void shouldRecordMoreAddressesThanItCaches() {
+        start(HISTORY);
+        IntStream.range(0, 70).forEach(i -> send("missing" + i, "id" + i));
+        send("x".repeat(200), "long");
+        send("to", "other");
+
+        assertThat(search(query("", "", "id0", "id69", "long")).messages()).hasSize(3);
+        assertThat(trace("other").complete()).as("the bystander's trace is complete").isTrue();
+    }
+
+    @Tag("full")
+    @Test
+    @ExceedsLimit("Events that wait for the journal")
+    void shouldRecordAGapIfTooManyEventsWaitForTheJournal() {
+        start(HISTORY);
+        broker.pauseDisk();
+        for (int i = 0; i < 12_000; i++) {
+            client.triesToPublish(message("", "missing", "x".repeat(500) + i, false, Message.NO_TTL));
+        }
+
+        assertThat(broker.counters().get(Counter.MESSAGE_HISTORY_BUFFER_BYTES)).isBetween(1L << 20, 5L << 20);
+        broker.assertBystanderProceeds("/", false);
+        broker.resumeDisk();
+        broker.advanceMillis(100);
+        assertThat(search(query("", "", "none")).incomplete()).isNotEmpty();
+    }
+
+    @Tag("full")
+    @Test
+    @ExceedsLimit("Chunk index, while a history")
+    void shouldDiscardTheOldestLargeBodiesBeforeTheirIndexFillsTheMemory() {
+        start(HISTORY);
+        int count = 1200;
+        for (int i = 0; i < count; i++) {
+            var upload = new TestBodies.Upload(message("q", "m" + i), new byte[5000], 5000,
+                    message -> client.producers().publish(message, null));
+            client.does(() -> upload.start(client));
+            client.settles(client.gets("q"), Outcome.ACCEPTED).result();
+        }
+
+        assertThat(broker.counters().get(Counter.CHUNKED_BODIES)).isBetween(100L, (1L << 20) / 4 / 256);
+        assertThat(client.lowCalls).isZero();
+        broker.assertBystanderProceeds();
     }
 }

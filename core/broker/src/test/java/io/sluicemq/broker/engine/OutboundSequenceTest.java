@@ -9,6 +9,7 @@ import io.sluicemq.api.link.LinkConsumerSpec;
 import io.sluicemq.broker.engine.TestBroker.RecordingCallback;
 import io.sluicemq.broker.engine.TestBroker.TestClient;
 import io.sluicemq.broker.engine.TestBroker.TestConsumer;
+import io.sluicemq.testkit.ExceedsLimit;
 import java.util.List;
 import java.util.Map;
 import org.junit.jupiter.api.Test;
@@ -67,6 +68,7 @@ class OutboundSequenceTest {
 
     @ParameterizedTest
     @ValueSource(booleans = {false, true})
+    @ExceedsLimit("In-doubt messages")
     void shouldWithholdInDoubtMessagesAcrossCrashesUntilTheMarkArrives(boolean checkpoint) {
         fill(Map.of("x-delivery-limit", 0), "a", "b", "c", "d");
         String id = broker.engine.brokerId();
@@ -76,6 +78,7 @@ class OutboundSequenceTest {
         assertThat(broker.engine.brokerId()).isEqualTo(id);
         assertThat(inDoubt(false)).isEqualTo(2);
         assertThat(client.depth("q")).isEqualTo(1);
+        broker.assertBystanderProceeds();
 
         attach(2, 0);
 

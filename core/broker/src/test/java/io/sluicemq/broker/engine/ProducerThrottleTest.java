@@ -10,6 +10,7 @@ import io.sluicemq.api.producer.Producer;
 import io.sluicemq.api.topology.TopologyOperations;
 import io.sluicemq.broker.engine.TestBroker.TestClient;
 import io.sluicemq.broker.engine.TestBroker.TestConsumer;
+import io.sluicemq.testkit.ExceedsLimit;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -65,6 +66,7 @@ class ProducerThrottleTest {
     }
 
     @Test
+    @ExceedsLimit("Ready messages of a queue with fast")
     void shouldThrottleAProducerUntilConsumersCatchUp() {
         publisher.declares("q", Map.of());
         TestConsumer consumer = taker.consumes("q", 100);
@@ -72,6 +74,7 @@ class ProducerThrottleTest {
         assertThat(calls).isEmpty();
         publish("", "q", 100);
         assertThat(calls).containsExactly(true);
+        broker.assertBystanderProceeds();
         accept(consumer, 500);
         pass(30);
         accept(consumer, 1087);

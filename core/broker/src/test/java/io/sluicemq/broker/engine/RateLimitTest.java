@@ -22,10 +22,12 @@ import io.sluicemq.broker.settings.AddressRule;
 import io.sluicemq.broker.settings.AddressSettings;
 import io.sluicemq.broker.settings.SlowConsumerPolicy;
 import io.sluicemq.broker.settings.config.VirtualHostQuotas;
+import io.sluicemq.testkit.ExceedsLimit;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
 import java.util.stream.IntStream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
@@ -210,5 +212,18 @@ class RateLimitTest {
 
         broker.loops.advance(4 * SlowConsumerTestBroker.PERIOD);
         assertThat(consumer.tooSlow).as("with a full prefetch").isNotNull();
+    }
+
+    @Tag("full")
+    @Test
+    @ExceedsLimit("Rate limits of the topics")
+    void shouldShareTheRateOfThePatternAmongTooManyBusyTopics() {
+        limit("t.*");
+        int tracked = 16_384;
+        client.does(() -> IntStream.range(0, tracked + 100)
+                .forEach(i -> client.producers().publish(message("amq.topic", "t." + i, ""), null)));
+
+        assertThat(second.depth("q")).isBetween((long) tracked, tracked + 10L);
+        broker.assertBystanderProceeds();
     }
 }

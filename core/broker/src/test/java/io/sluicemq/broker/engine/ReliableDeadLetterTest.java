@@ -17,6 +17,7 @@ import io.sluicemq.broker.engine.TestBroker.TestClient;
 import io.sluicemq.broker.settings.AddressFullPolicy;
 import io.sluicemq.broker.settings.AddressRule;
 import io.sluicemq.broker.settings.AddressSettings;
+import io.sluicemq.testkit.ExceedsLimit;
 import java.util.List;
 import java.util.Map;
 import java.util.stream.IntStream;
@@ -93,6 +94,7 @@ class ReliableDeadLetterTest {
 
     @ParameterizedTest
     @ValueSource(strings = {"x-message-ttl", "x-max-length"})
+    @ExceedsLimit("A queue's pending dead letters")
     void shouldDeferEvictionOnceTheBacklogIsFull(String cause) {
         broker = JournaledTestBroker.open(new JournaledTestBroker.Setup(2).withMemory(1 << 20));
         client = broker.connect(1);
@@ -101,6 +103,7 @@ class ReliableDeadLetterTest {
                 Map.of("x-dead-letter-exchange", "amq.fanout", "x-dead-letter-strategy", "at-least-once", cause, 0));
         publish(1400);
         assertThat(pending()).isBetween(1024, 1200);
+        broker.assertBystanderProceeds();
 
         bind("dead", Map.of());
         broker.advanceMillis(100);

@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.sluicemq.api.admin.Counter;
 import io.sluicemq.api.topology.TopologyOperations.BindingSpec;
 import io.sluicemq.broker.engine.TestBroker.TestConsumer;
+import io.sluicemq.testkit.ExceedsLimit;
 import java.util.List;
 import java.util.Map;
 import java.util.function.IntFunction;
@@ -119,12 +120,14 @@ class SelectorCostTest {
     }
 
     @Test
+    @ExceedsLimit("Search indexes")
     void shouldIndexAnIdAfterSearchesForManyOtherProperties() {
         fixture.client.declaresDurable("q", Map.of());
         fixture.publish("q", 0, 500, i -> "JMSCorrelationID='ID:" + i + "'");
         fixture.restart();
         IntStream.range(0, 8).forEach(i -> fixture.cancel(fixture.consume("p" + i + " = 1", 0)));
         fixture.cancel(fixture.consume("JMSCorrelationID = 'none'", 0));
+        fixture.client.broker.assertBystanderProceeds();
         fixture.resetCounts();
 
         assertThat(fixture.consume("JMSCorrelationID = 'ID:400'", 0).texts()).containsExactly("400");
@@ -132,6 +135,7 @@ class SelectorCostTest {
     }
 
     @Test
+    @ExceedsLimit("A lookup in the search index")
     void shouldContinueALookupThatExceedsOneSlice() {
         fixture.client.declaresDurable("q", Map.of());
         fixture.publish("q", 0, 18_000, i -> "JMSCorrelationID='ID:" + i + "'");
@@ -140,5 +144,6 @@ class SelectorCostTest {
         assertThat(fixture.consume("JMSCorrelationID IN ('ID:" + String.join("', 'ID:", wanted) + "')", 0).texts())
                 .isEqualTo(wanted);
         assertThat(fixture.evaluations).isLessThan(500);
+        fixture.client.broker.assertBystanderProceeds();
     }
 }

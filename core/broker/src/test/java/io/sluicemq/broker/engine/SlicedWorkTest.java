@@ -18,6 +18,7 @@ import io.sluicemq.broker.engine.TestBroker.RecordingCallback;
 import io.sluicemq.broker.engine.TestBroker.TestClient;
 import io.sluicemq.broker.engine.TestBroker.TestConsumer;
 import io.sluicemq.broker.eventloop.AtomicJob;
+import io.sluicemq.testkit.ExceedsLimit;
 import java.nio.charset.StandardCharsets;
 import java.util.List;
 import java.util.Map;
@@ -289,5 +290,19 @@ class SlicedWorkTest {
         broker.settle();
         assertThat(small.result()).isZero();
         assertThat(large.result()).isEqualTo(4 * COUNT);
+    }
+
+    @Test
+    @ExceedsLimit({"The jobs of all holders", "Work that requests begin", "Applying a commit"})
+    void shouldConfirmOthersWhileALargeCommitIsApplied() {
+        use(JournaledTestBroker.open(new Setup(1, broker.setup.options())));
+        client.declares("large", Map.of());
+        Transaction large = transaction("", "large", texts(2 * COUNT));
+        RecordingCallback<Void> committed = new RecordingCallback<>();
+
+        broker.assertBystanderOvertakes(() -> large.commit(committed), counter(Counter.READY_MESSAGES));
+
+        committed.result();
+        assertThat(client.depth("large")).isEqualTo(2 * COUNT);
     }
 }

@@ -16,8 +16,10 @@ import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
 import io.sluicemq.api.topology.TopologyOperations.QueueStatus;
 import io.sluicemq.broker.engine.TestBroker.TestConsumer;
 import io.sluicemq.broker.settings.SlowConsumerPolicy;
+import io.sluicemq.testkit.ExceedsLimit;
 import io.sluicemq.testkit.LogCapture;
 import java.util.Map;
+import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
@@ -242,5 +244,19 @@ class SlowSubscriptionTest {
             at.periods(pulled % 10 == 0 ? 1 : 0);
         }
         assertThat(subscriber.tooSlow).isNull();
+    }
+
+    @Test
+    @ExceedsLimit("Slow consumer detected")
+    void shouldLimitTheLinesAboutManySlowSubscriptions() {
+        at.topicRule("t", count(SlowConsumerPolicy.CYCLE, 1));
+        IntStream.range(0, 30).forEach(_ -> at.subscription(at.client, "t"));
+        try (LogCapture log = new LogCapture()) {
+            at.publish("amq.topic", "t", 3);
+            IntStream.range(0, 4).forEach(_ -> at.period());
+
+            assertThat(log.messages(Level.WARN)).hasSize(10).allMatch(line -> line.contains("Dropped oldest messages"));
+        }
+        at.client.broker.assertBystanderProceeds();
     }
 }

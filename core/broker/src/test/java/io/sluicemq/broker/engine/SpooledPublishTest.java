@@ -18,6 +18,7 @@ import io.sluicemq.broker.settings.AddressConfigKeys;
 import io.sluicemq.broker.settings.AddressFullPolicy;
 import io.sluicemq.broker.settings.AddressRule;
 import io.sluicemq.broker.settings.AddressSettings;
+import io.sluicemq.testkit.ExceedsLimit;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.HashMap;
@@ -122,11 +123,13 @@ class SpooledPublishTest {
     }
 
     @Test
+    @ExceedsLimit("Blocked publishes in the journal")
     void shouldCountPublishesBeyondTheAllowanceAgainstTheConnection() {
         broker.engine.blockedPublishDisk().capacity(16 * 200_000);
         fill(100, blocks("q", 1));
         assertThat(broker.engine.blockedPublishDisk().used()).isBetween(150_000L, 200_000L);
         assertThat(producer.chargedBytes()).isGreaterThan(producer.parkedBytes() - 200_000);
+        broker.assertBystanderProceeds();
 
         assertThat(numbers(acknowledging("q"))).isEqualTo(range(0, 100));
         assertNothingIsLeft();

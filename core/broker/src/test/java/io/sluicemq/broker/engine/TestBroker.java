@@ -37,6 +37,7 @@ import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.BiConsumer;
 import java.util.function.Consumer;
+import java.util.function.LongSupplier;
 import java.util.random.RandomGenerator;
 
 /** The real engine on manually driven loops, with clients whose calls return once all loops are idle. */
@@ -127,6 +128,27 @@ class TestBroker {
             other.settles(consumer.deliveries.getFirst(), Delivery.Outcome.ACCEPTED).result();
             other.<Void>asks(consumer.port::cancel).result();
             other.closes();
+        }
+    }
+
+    /**
+     * Starts long work on the first loop, and checks that a later publish of another user is confirmed while that work
+     * is incomplete. Afterwards, the work has finished.
+     *
+     * @param progress returns how much of the work is done
+     */
+    void assertBystanderOvertakes(Runnable start, LongSupplier progress) {
+        TestClient other = connect(0, UserPrincipal.named("probe", UserAccess.ALL));
+        other.declares("overtaking", Map.of());
+        long before = progress.getAsLong();
+        other.loop.execute(start);
+        while (progress.getAsLong() == before && other.loop.isReady()) {
+            other.loop.runIteration();
+        }
+        long atConfirm = other.<Long>asks(reply -> other.publish(message("", "overtaking", "ping"),
+                Callback.of(_ -> reply.onSuccess(progress.getAsLong()), reply::onFailure))).result();
+        if (atConfirm == before || atConfirm == progress.getAsLong()) {
+            throw new AssertionError("the bystander was confirmed at " + atConfirm + " of " + progress.getAsLong());
         }
     }
 

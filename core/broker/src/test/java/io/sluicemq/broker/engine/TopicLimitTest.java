@@ -32,6 +32,7 @@ import io.sluicemq.broker.session.ServerSession;
 import io.sluicemq.broker.settings.AddressFullPolicy;
 import io.sluicemq.broker.settings.AddressRule;
 import io.sluicemq.broker.settings.AddressSettings;
+import io.sluicemq.testkit.ExceedsLimit;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -449,5 +450,25 @@ class TopicLimitTest {
                 .flatMap(state -> state.blockedProducers().stream()
                         .map(producer -> state.kind() + " " + state.address() + ": " + producer.limit()))
                 .toList();
+    }
+
+    @ParameterizedTest
+    @ValueSource(booleans = {false, true})
+    @Tag("full")
+    @ExceedsLimit({"Stored messages charged", "Recovered queue entries"})
+    void shouldCountOnlyTheStoredMessagesThatFitIntoMemory(boolean restart) {
+        use(JournaledTestBroker.open(setup().withMemory(256 << 10)));
+        bind("q", "#");
+        publish("t", 0, 2000, true);
+        AddressRule limit = limit("t", BLOCK, 5000);
+
+        if (restart) {
+            use(broker.stopAndReopen(setup().withMemory(256 << 10).withAddressSettings(settings(limit))));
+        } else {
+            reload(limit);
+        }
+
+        assertThat(account("t").usedMessages()).isBetween(500L, 1400L);
+        broker.assertBystanderProceeds();
     }
 }

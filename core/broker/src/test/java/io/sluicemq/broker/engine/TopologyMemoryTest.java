@@ -11,6 +11,7 @@ import io.sluicemq.base.resource.Holder;
 import io.sluicemq.base.resource.Resource;
 import io.sluicemq.broker.engine.TestBroker.RecordingCallback;
 import io.sluicemq.broker.engine.TestBroker.TestClient;
+import io.sluicemq.testkit.ExceedsLimit;
 import java.util.Collections;
 import java.util.Map;
 import org.junit.jupiter.api.Test;
@@ -72,6 +73,7 @@ class TopologyMemoryTest {
     @ParameterizedTest
     @CsvSource({"queue, 250", "large queue, 5", "large exchange, 5", "large binding, 5", "nested binding, 5",
         "long pattern, 25"})
+    @ExceedsLimit("Topology")
     void shouldRefuseOnlyTheFloodingConnectionAndRecoverWhatWasAccepted(String kind, int attempts) {
         broker.engine.topologyMemory().capacity(LIMIT);
         client.declaresDurable("q", Map.of());
@@ -81,6 +83,7 @@ class TopologyMemoryTest {
 
         assertThat(declare(kind, "last").error()).isInstanceOfSatisfying(BrokerError.Overloaded.class,
                 error -> assertThat(error.resource()).isEqualTo(Resource.TOPOLOGY_MEMORY));
+        broker.assertBystanderProceeds();
         broker.connectNamed(1, "bystander").declaresDurable("bystander", Map.of());
         long accepted = used();
         assertThat(accepted).isBetween(LIMIT / 2, LIMIT);

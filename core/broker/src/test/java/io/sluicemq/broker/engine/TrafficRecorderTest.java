@@ -10,6 +10,7 @@ import io.sluicemq.api.consumer.Delivery.Outcome;
 import io.sluicemq.broker.engine.TestBroker.TestClient;
 import io.sluicemq.broker.observe.traffic.TrafficRecorder;
 import io.sluicemq.broker.settings.AddressSettings;
+import io.sluicemq.testkit.ExceedsLimit;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
@@ -110,6 +111,7 @@ class TrafficRecorderTest {
     }
 
     @Test
+    @ExceedsLimit("Traffic history")
     void shouldKeepTotalsAndTheBusiestQueueAtTheMemoryLimit() {
         for (int i = 0; i < 1_500; i++) {
             publish(client, "q" + i, 1);
@@ -122,5 +124,6 @@ class TrafficRecorderTest {
         assertThat(rows(admin.trafficSamples(List.of("/")))).containsExactly("1500 0 0 1500 0", "50 0 0 1550 0");
         assertThat(rows(admin.trafficSamples("/", "busy"))).containsExactly("0 0 0 0 0", "50 0 0 50 0");
         assertThat(rows(admin.trafficSamples("/", "q1499"))).as("no invented past").containsExactly("0 0 0 1 0");
+        broker.assertBystanderProceeds();
     }
 }

@@ -16,6 +16,7 @@ import io.sluicemq.broker.engine.TestBroker.TestConsumer;
 import io.sluicemq.broker.settings.AddressFullPolicy;
 import io.sluicemq.broker.settings.AddressRule;
 import io.sluicemq.broker.settings.AddressSettings;
+import io.sluicemq.testkit.ExceedsLimit;
 import java.lang.ref.WeakReference;
 import java.util.ArrayList;
 import java.util.Collections;
@@ -98,11 +99,13 @@ class UnackedPagingTest {
 
     @ParameterizedTest
     @ValueSource(booleans = {true, false})
+    @ExceedsLimit("A queue's unacknowledged messages")
     void shouldRaiseNoAlarmAndRequeueInOrder(boolean durable) {
         TestConsumer consumer = hold("q");
         publish(durable);
         assertBounded();
         assertThat(client.lowCalls + bystander.lowCalls).isZero();
+        broker.assertBystanderProceeds();
 
         client.<Void>asks(consumer.port::cancel).result();
         Collections.shuffle(consumer.deliveries, new Random(1));
@@ -135,12 +138,14 @@ class UnackedPagingTest {
 
     @ParameterizedTest
     @ValueSource(booleans = {true, false})
+    @ExceedsLimit("A queue's blocked dead letters")
     void shouldPageOutBlockedDeadLettersEvenOfADeletedQueue(boolean durable) {
         limitDeadLetters(1);
         publish(durable);
         RecordingCallback<Void> rejected = client.settlesAll(hold("q").deliveries, Outcome.REJECTED);
         assertThat(rejected.done).isFalse();
         assertBounded();
+        broker.assertBystanderProceeds();
         client.<Long>asks(reply -> client.client.topology().deleteQueue("q", false, false, reply)).result();
         broker.checkpoint();
         broker.advanceMillis(2000);
@@ -296,6 +301,7 @@ class UnackedPagingTest {
     }
 
     @Test
+    @ExceedsLimit("Entries of one connection's unacknowledged")
     void shouldStopOnlyTheConsumerWithTooManyUnacknowledgedMessages() {
         int count = 5000;
         TestConsumer first = hold("q");
@@ -305,6 +311,7 @@ class UnackedPagingTest {
         int limit = first.deliveries.size();
         assertThat(limit).as("three quarters of half of the memory").isBetween(1730, 1850);
         assertThat(client.lowCalls + bystander.lowCalls).isZero();
+        broker.assertBystanderProceeds();
 
         TestClient firstClient = client;
         client = broker.connect(1, UserPrincipal.named("ann", UserAccess.ALL));

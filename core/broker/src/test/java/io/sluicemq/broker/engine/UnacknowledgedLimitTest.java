@@ -7,6 +7,7 @@ import io.sluicemq.api.consumer.Delivery.Outcome;
 import io.sluicemq.base.resource.Resource;
 import io.sluicemq.broker.engine.TestBroker.TestClient;
 import io.sluicemq.broker.engine.TestBroker.TestConsumer;
+import io.sluicemq.testkit.ExceedsLimit;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -94,6 +95,7 @@ class UnacknowledgedLimitTest {
 
     @ParameterizedTest
     @CsvSource({"0, false", "0, true", "65535, false", "600, false"})
+    @ExceedsLimit("Entries of one connection's unacknowledged")
     void shouldServeASmallPrefetchBeforeLargerOnes(int largePrefetch, boolean grantsCredit) {
         TestBroker broker = new TestBroker(2);
         var budget = broker.engine.context(0).memory().budget();
@@ -114,7 +116,7 @@ class UnacknowledgedLimitTest {
             client.does(() -> batch.port.limit(200));
         }
 
-        assertThat(batch.deliveries).hasSize(200);
+        assertThat(batch.deliveries).as("the bystander's prefetch").hasSize(200);
         assertThat(budget.of(Resource.PREFETCH_RESERVE).used()).isGreaterThan(reserveBefore);
         client.does(() -> batch.port.pause(PauseReason.REQUESTED));
         client.settlesAll(List.copyOf(batch.deliveries), Outcome.ACCEPTED);

@@ -9,6 +9,7 @@ import io.sluicemq.api.consumer.Delivery;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.broker.engine.TestBroker.TestClient;
 import io.sluicemq.broker.engine.TestBroker.TestConsumer;
+import io.sluicemq.testkit.ExceedsLimit;
 import java.util.List;
 import java.util.Map;
 import org.junit.jupiter.api.Test;
@@ -51,6 +52,7 @@ class UnsentMessageBudgetTest {
 
     @ParameterizedTest
     @ValueSource(booleans = {true, false})
+    @ExceedsLimit("Unsent large deliveries")
     void shouldDelayLargeReadsAndCloseStalledConnections(boolean presettled) {
         publishLarge();
         client.declaresDurable("small", Map.of());
@@ -61,6 +63,7 @@ class UnsentMessageBudgetTest {
         assertThat(all).filteredOn(each -> !each.deliveries.isEmpty()).isEqualTo(all.subList(0, 2));
         assertThat(broker.messageBytes()).isBetween(2L * LARGE.length(), BUDGET / 2);
         assertThat(client.gets("small")).isNotNull();
+        broker.assertBystanderProceeds();
 
         broker.advanceMillis(9_000);
         assertThat(all).allMatch(each -> each.client.closedFor == null);

@@ -19,6 +19,7 @@ import io.sluicemq.broker.engine.JournaledTestBroker.Setup;
 import io.sluicemq.broker.engine.TestBroker.TestClient;
 import io.sluicemq.broker.resource.memory.MemoryBudget;
 import io.sluicemq.broker.resource.memory.MemoryHolderTracker;
+import io.sluicemq.testkit.ExceedsLimit;
 import java.util.List;
 import java.util.Map;
 import java.util.function.Consumer;
@@ -123,6 +124,7 @@ class VirtualHostShareTest {
 
     @ParameterizedTest
     @ValueSource(booleans = {true, false})
+    @ExceedsLimit("duplicate-ids")
     void shouldNotEvictTheDuplicateIdsOfAnotherVirtualHost(boolean sequences) {
         IntFunction<Message> numbered = i -> persistent("q", "m")
                 .duplicateId(sequences ? DuplicateId.sequence("p" + i, 1) : DuplicateId.of("id" + i));
@@ -136,7 +138,7 @@ class VirtualHostShareTest {
         for (int restarts = 0; restarts < 2; restarts++) {
             TestClient other = broker.connect(1, "other");
             other.publishesConfirmed(numbered.apply(0)).result();
-            assertThat(other.depth("q")).isOne();
+            assertThat(other.depth("q")).as("the bystander's messages").isOne();
             broker = broker.crashAndReopen();
         }
     }

@@ -26,6 +26,7 @@ import io.sluicemq.broker.settings.AddressFullPolicy;
 import io.sluicemq.broker.settings.AddressRule;
 import io.sluicemq.broker.settings.AddressSettings;
 import io.sluicemq.store.sim.SimulatedDisk.Loss;
+import io.sluicemq.testkit.ExceedsLimit;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -318,12 +319,14 @@ class XaTransactionTest {
     }
 
     @Test
+    @ExceedsLimit("Memory of XA")
     void shouldLimitTheMemoryOfBranches() {
         use(JournaledTestBroker.open(SETUP.withMemory(64 << 10)));
         for (int i = 0; i <= 6; i++) {
             XaId xid = new XaId(i, "", "");
             expect(i < 6 ? Code.XA_OK : Code.XAER_RMERR, done -> xa.start(xid, StartMode.NEW, 0, done));
         }
+        broker.assertBystanderProceeds();
         client.does(xa::close);
         assertThat(broker.engine.context(0).memory().budget().of(Resource.XA_MEMORY).used()).isZero();
     }
@@ -440,5 +443,26 @@ class XaTransactionTest {
         expect(Code.XAER_RMERR, done -> xa.start(next, StartMode.NEW, 0, done));
         expect(Code.XAER_NOTA, done -> xa.end(XID, EndMode.SUCCESS, done));
         expect(Code.XA_OK, done -> xa.start(next, StartMode.NEW, 0, done));
+    }
+
+    @Test
+    @ExceedsLimit("Requests that wait for one XA")
+    void shouldFailTheRequestsBeyondThoseThatWaitForABranch() {
+        work(SETUP, 0);
+        end();
+        broker.pauseDisk();
+        RecordingCallback<Code> prepared = ask(done -> xa.prepare(XID, done));
+        List<RecordingCallback<Code>> commits = new ArrayList<>();
+        for (int i = 0; i < 17; i++) {
+            use(broker.connect(1));
+            commits.add(ask(done -> xa.commit(XID, false, done)));
+        }
+
+        assertThat(commits).filteredOn(each -> each.done).containsExactly(commits.getLast());
+        assertThat(commits.getLast().result()).isNotEqualTo(Code.XA_OK);
+        broker.assertBystanderProceeds("/", false);
+        broker.resumeDisk();
+        assertThat(prepared.result()).isEqualTo(Code.XA_OK);
+        assertThat(commits).allMatch(each -> each.done);
     }
 }

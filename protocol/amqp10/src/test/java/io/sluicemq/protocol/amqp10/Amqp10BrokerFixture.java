@@ -27,6 +27,8 @@ import java.util.Set;
 import java.util.function.BiConsumer;
 import java.util.function.Consumer;
 import java.util.stream.IntStream;
+import org.apache.qpid.protonj2.types.messaging.Accepted;
+import org.apache.qpid.protonj2.types.transport.Role;
 
 /** A real broker on manually driven event loops. */
 final class Amqp10BrokerFixture {
@@ -104,5 +106,20 @@ final class Amqp10BrokerFixture {
         var counters = broker.counters();
         loops.runAll();
         return counters.join();
+    }
+
+    /** Checks that a client of another virtual host sends, receives and accepts a message. */
+    void assertBystanderProceeds() {
+        Amqp10TestPeer other =
+                Amqp10TestPeer.opened(this, 0, OPTIONS, Amqp10TestPeer.open().setHostname("vhost:other"));
+        other.begin(0);
+        other.attachSender(0, "probe");
+        other.send(Amqp10TestPeer.send(0, 0, "ping"));
+        other.frames();
+        other.attachReceiver(1, "probe");
+        other.send(Amqp10TestPeer.credit(1, 0, 1));
+        other.receive(1, 0);
+        other.send(Amqp10TestPeer.settle(Role.RECEIVER, 0, 0, Accepted.getInstance()));
+        other.dropConnection();
     }
 }

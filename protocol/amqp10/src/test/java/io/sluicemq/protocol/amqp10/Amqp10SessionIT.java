@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.sluicemq.protocol.amqp10.codec.Amqp10TestFrames;
 import io.sluicemq.protocol.amqp10.codec.Amqp10TestFrames.Frame;
+import io.sluicemq.testkit.ExceedsLimit;
 import java.util.ArrayList;
 import java.util.List;
 import org.apache.qpid.protonj2.types.messaging.Accepted;
@@ -307,6 +308,7 @@ class Amqp10SessionIT {
 
     /** Attach frames are retained for the link's lifetime and count against the connection's limit. */
     @Test
+    @ExceedsLimit("Memory of a connection's links")
     void shouldRefuseLinksThatTakeTooMuchMemory() {
         peer.begin(0);
         for (int i = 0; i < 400; i++) {
@@ -327,6 +329,7 @@ class Amqp10SessionIT {
             }
         }
         assertThat(handle).isBetween(400, 600);
+        lab.assertBystanderProceeds();
         peer.send(new End());
         peer.begin(0);
         peer.attachSender(0, "q");

@@ -8,6 +8,7 @@ import io.sluicemq.broker.settings.AddressFullPolicy;
 import io.sluicemq.broker.settings.AddressRule;
 import io.sluicemq.broker.settings.AddressSettings;
 import io.sluicemq.protocol.amqp10.codec.Amqp10TestFrames;
+import io.sluicemq.testkit.ExceedsLimit;
 import java.nio.charset.StandardCharsets;
 import java.util.List;
 import org.apache.qpid.protonj2.types.Binary;
@@ -335,6 +336,7 @@ class Amqp10TransactionTest {
     /** Commits block while the address is full. */
     @Test
     @Tag("full")
+    @ExceedsLimit("Links per session; transactions")
     void shouldLimitBlockedCommits() {
         Amqp10BrokerFixture full = new Amqp10BrokerFixture(new AddressSettings(List.of(AddressRule.of("full")
                 .with(MAX_SIZE_MESSAGES, 1L)
@@ -365,6 +367,7 @@ class Amqp10TransactionTest {
         }
         assertThat(waiting).isEqualTo(Amqp10TransactionRegistry.MAX_TRANSACTIONS);
         client.expectNothing();
+        full.assertBystanderProceeds();
     }
 
     @Test

@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.sluicemq.protocol.amqp10.codec.Amqp10TestFrames;
 import io.sluicemq.protocol.amqp10.codec.Amqp10TestFrames.Frame;
+import io.sluicemq.testkit.ExceedsLimit;
 import io.sluicemq.testkit.PagingFault;
 import java.util.ArrayList;
 import java.util.List;
@@ -157,6 +158,7 @@ class LargeTransferIT {
     }
 
     @Test
+    @ExceedsLimit("Sections before the body")
     void shouldLimitTheSectionsBeforeTheBody() {
         Amqp10TestPeer peer = connect();
         peer.attachSender(0, "q");
@@ -164,9 +166,11 @@ class LargeTransferIT {
                 0, Amqp10TestPeer.transfer(0, 0).setMore(true), new byte[] {0, 0x53, 0x74, (byte) 0xD1, 1, 0, 0, 0}));
         more(peer, 0, MIB);
         peer.expectDetach(LinkError.MESSAGE_SIZE_EXCEEDED);
+        lab.assertBystanderProceeds();
     }
 
     @Test
+    @ExceedsLimit("Messages that arrive on links")
     void shouldPauseReadingWhileAPeerSpendsRevokedCreditDuringAnAlarm() {
         Amqp10TestPeer sender = connect();
         assertThat(sender.attachSender(0, "q")).isGreaterThan(80);
@@ -177,6 +181,7 @@ class LargeTransferIT {
             last(sender, 0);
         }
         assertThat(lab.counters().messageBytes()).isGreaterThan(48 * MIB).isLessThan(64 * MIB);
+        lab.assertBystanderProceeds();
 
         lab.deleteQueue("q");
 
@@ -204,6 +209,7 @@ class LargeTransferIT {
     }
 
     @Test
+    @ExceedsLimit("An arriving body")
     void shouldBoundMemoryOfIncompleteMessages() {
         Amqp10TestPeer peer = connect();
         for (int i = 0; i < 100; i++) {
@@ -219,6 +225,7 @@ class LargeTransferIT {
             peer.frames();
         }
         assertThat(lab.counters().messageBytes()).isLessThan(8 * MIB);
+        lab.assertBystanderProceeds();
     }
 
     @Test

@@ -9,6 +9,7 @@ import io.sluicemq.broker.settings.AddressRule;
 import io.sluicemq.broker.settings.AddressSettings;
 import io.sluicemq.protocol.amqp10.codec.Amqp10TestFrames;
 import io.sluicemq.protocol.amqp10.codec.Amqp10TestFrames.Frame;
+import io.sluicemq.testkit.ExceedsLimit;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -17,8 +18,10 @@ import org.apache.qpid.protonj2.types.Symbol;
 import org.apache.qpid.protonj2.types.UnknownDescribedType;
 import org.apache.qpid.protonj2.types.UnsignedLong;
 import org.apache.qpid.protonj2.types.messaging.Accepted;
+import org.apache.qpid.protonj2.types.messaging.Properties;
 import org.apache.qpid.protonj2.types.messaging.Released;
 import org.apache.qpid.protonj2.types.messaging.Source;
+import org.apache.qpid.protonj2.types.messaging.Target;
 import org.apache.qpid.protonj2.types.transport.Attach;
 import org.apache.qpid.protonj2.types.transport.Begin;
 import org.apache.qpid.protonj2.types.transport.Disposition;
@@ -374,6 +377,7 @@ class LinkCreditTest {
     }
 
     @Test
+    @ExceedsLimit("Producer link credit")
     void shouldKeepTheSessionOpenForOthersWhenAnAddressIsFull() {
         Amqp10BrokerFixture full = new Amqp10BrokerFixture(blocking("full", 3));
         Amqp10TestPeer sender = Amqp10TestPeer.connected(full);
@@ -383,6 +387,7 @@ class LinkCreditTest {
             sender.send(Amqp10TestPeer.send(0, id++, "x"));
         }
         sender.frames();
+        full.assertBystanderProceeds();
         int other = sender.attachSender(1, "q");
         assertThat(other).isPositive();
         for (int i = 0; i < 3_000; i++) {
@@ -489,6 +494,7 @@ class LinkCreditTest {
     // ---- limits
 
     @Test
+    @ExceedsLimit("A producer link's unsettled")
     void shouldWithholdCreditAtUnsettledLimit() {
         Amqp10Options small = Amqp10BrokerFixture.OPTIONS;
         small = new Amqp10Options(
@@ -510,6 +516,7 @@ class LinkCreditTest {
             }
         }
         assertThat(id).isBetween(160, 170);
+        lab.assertBystanderProceeds();
         sender.send(Amqp10TestPeer.settle(Role.SENDER, 0, id - 1, Accepted.getInstance()));
         assertThat(sender.expect(Flow.class).getLinkCredit()).isPositive();
     }
@@ -626,5 +633,29 @@ class LinkCreditTest {
         far.attachReceiver(1, "q");
         far.send(Amqp10TestPeer.credit(1, 0, 10));
         assertThat(far.frames()).hasSize(2);
+    }
+
+    @Test
+    @ExceedsLimit("Messages awaiting capacity")
+    void shouldWithholdCreditFromAnAnonymousLinkWhoseMessagesWait() {
+        Amqp10BrokerFixture full = new Amqp10BrokerFixture(blocking("full", 1));
+        Amqp10TestPeer sender = Amqp10TestPeer.connected(full);
+        sender.send(Amqp10TestPeer.sender(0, "relay", null).setTarget(new Target()));
+        sender.expect(Attach.class);
+        byte[] message = Amqp10TestFrames.join(Amqp10TestFrames.encode(new Properties().setTo("full")),
+                Amqp10TestPeer.message(new byte[1000]));
+        int id = 0;
+        for (long limit = sender.expect(Flow.class).getLinkCredit(); id < limit && id < 5000;) {
+            sender.send(Amqp10TestFrames.frame(0, Amqp10TestPeer.transfer(0, id++), message));
+            for (Frame frame : sender.frames()) {
+                if (frame.performative() instanceof Flow flow && flow.hasHandle()) {
+                    limit = flow.getDeliveryCount() + flow.getLinkCredit();
+                }
+            }
+        }
+
+        assertThat(id).isBetween(2, 1500);
+        assertThat(full.counters().readyMessages()).isOne();
+        full.assertBystanderProceeds();
     }
 }

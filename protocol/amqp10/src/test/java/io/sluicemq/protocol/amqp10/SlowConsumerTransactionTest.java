@@ -8,6 +8,7 @@ import io.sluicemq.broker.settings.AddressSettings;
 import io.sluicemq.broker.settings.SlowConsumerPolicy;
 import io.sluicemq.broker.settings.SlowConsumerSettings;
 import io.sluicemq.protocol.amqp10.codec.Amqp10TestFrames;
+import io.sluicemq.testkit.ExceedsLimit;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.TimeUnit;
@@ -20,6 +21,8 @@ import org.apache.qpid.protonj2.types.transactions.TransactionalState;
 import org.apache.qpid.protonj2.types.transport.AmqpError;
 import org.apache.qpid.protonj2.types.transport.DeliveryState;
 import org.apache.qpid.protonj2.types.transport.Detach;
+import org.apache.qpid.protonj2.types.transport.Role;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
@@ -218,5 +221,29 @@ class SlowConsumerTransactionTest {
             assertThat(rejected.getError().getCondition()).isEqualTo(AmqpError.RESOURCE_LIMIT_EXCEEDED);
             assertThat(rejected.getError().getDescription()).startsWith("Consuming too slow.");
         });
+    }
+
+    @Tag("full")
+    @Test
+    @ExceedsLimit("Remembered deliveries revoked")
+    void shouldRollBackAnAckBetweenTheOldestOfTooManyRevokedRanges() {
+        controller.attach();
+        Binary transaction = controller.declare();
+        publish("slow", 2100);
+        peer.attachReceiver(1, "slow");
+        peer.send(Amqp10TestPeer.credit(1, 0, 2100));
+        for (int id = 0; id < 2100; id++) {
+            peer.receive(1, id);
+        }
+        for (int id = 1; id < 2100; id += 2) {
+            peer.send(Amqp10TestPeer.settle(Role.RECEIVER, id, id, Accepted.getInstance()));
+        }
+        awaitSlowConsumerDetach();
+        peer.send(new Detach().setHandle(1).setClosed(true));
+
+        peer.send(TransactionController.accept(transaction, 1, 1, true));
+
+        shouldBeRolledBack(controller.discharge(transaction, false));
+        lab.assertBystanderProceeds();
     }
 }

@@ -6,6 +6,7 @@ import static io.sluicemq.protocol.mqtt.MqttWireClient.connectPacket;
 import static io.sluicemq.protocol.mqtt.MqttWireClient.subscribePacket;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.sluicemq.testkit.ExceedsLimit;
 import java.time.Duration;
 import java.util.List;
 import java.util.SplittableRandom;
@@ -160,12 +161,15 @@ class RetainedSnapshotTest extends MqttFixture {
     }
 
     @Test
+    @ExceedsLimit("Topics of the retained")
     void shouldBoundTheLongTopicsInFlight() {
         MqttWireClient client = connect("c");
         for (String letter : List.of("a", "b", "c")) {
             client.publish(letter.repeat(40_000), QOS_1 | RETAIN, "m");
         }
         assertThat(client.call(MqttWireClient.subscribePacket("#")).size()).as("a SUBACK and two messages")
+                .isEqualTo(3);
+        assertThat(connect("other").call(MqttWireClient.subscribePacket("#")).size()).as("the bystander's packets")
                 .isEqualTo(3);
         assertThat(client.receiveAll().size()).isOne();
     }

@@ -9,6 +9,7 @@ import static org.awaitility.Awaitility.await;
 
 import com.rabbitmq.client.Channel;
 import io.sluicemq.store.JournalBackup;
+import io.sluicemq.testkit.ExceedsLimit;
 import io.sluicemq.testkit.TestDeadline;
 import java.io.DataOutputStream;
 import java.net.InetAddress;
@@ -51,6 +52,7 @@ class HistorySearchIT {
     }
 
     @Test
+    @ExceedsLimit("Header in the event")
     void shouldEvaluateSelectorsWithAndWithoutTheHeaderInTheEvent() throws Exception {
         fixture.channel.basicPublish("", "q", persistent("small").headers(Map.of("n", 1)).priority(7).deliveryMode(1)
                 .expiration("3600000").build(), new byte[5000]);
@@ -67,6 +69,7 @@ class HistorySearchIT {
         }
         assertThat(fixture.confirmed()).isTrue();
         assertThat(select("n = 1")).containsExactly("small", "large1");
+        assertBystanderIsTraced();
     }
 
     @Test
@@ -99,6 +102,7 @@ class HistorySearchIT {
     }
 
     @Test
+    @ExceedsLimit("Queues listed in")
     void shouldShowALargeFanOutToTheReaderOfAnyOfItsQueues() throws Exception {
         for (int n = 100; n < 400; n++) {
             fixture.channel.queueDeclare("f" + n, false, true, false, null);
@@ -112,6 +116,7 @@ class HistorySearchIT {
         assertThat(queues).hasSize(300).doesNotHaveDuplicates();
         assertThat(steps(traceAsReaderOf(queues.getLast(), "wide")))
                 .containsExactly("sent part of a larger fan-out", "enqueued " + queues.getLast() + " transient");
+        assertBystanderIsTraced();
     }
 
     @Test
@@ -165,6 +170,7 @@ class HistorySearchIT {
 
     /** Only MQTT has keys that are too long for an event. The permission matches only the stored start of this one. */
     @Test
+    @ExceedsLimit("Text in an event")
     void shouldNotAuthorizeAnUnroutedMessageByItsTruncatedKey() throws Exception {
         publishOverMqtt("open/" + "x".repeat(600) + "/secret");
         publishOverMqtt("open/short");
@@ -179,6 +185,7 @@ class HistorySearchIT {
             assertThat(HistoryFixture.post(ann, "trace/%2F", all).toString()).contains("open.short")
                     .doesNotContain("open.xxx");
         }
+        assertBystanderIsTraced();
     }
 
     private void publishOverMqtt(String topic) throws Exception {
@@ -197,5 +204,10 @@ class HistorySearchIT {
             out.write(new byte[128]);
             assertThat(socket.getInputStream().readNBytes(4)).asHexString().isEqualTo("40020001");
         }
+    }
+
+    private void assertBystanderIsTraced() throws Exception {
+        fixture.send("q", "bystander");
+        assertThat(steps(fixture.trace("bystander"))).containsExactly("sent", "enqueued q");
     }
 }

@@ -6,6 +6,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 import com.rabbitmq.client.Delivery;
 import com.rabbitmq.client.MessageProperties;
 import io.sluicemq.api.link.LinkState;
+import io.sluicemq.harness.Bystander;
+import io.sluicemq.testkit.ExceedsLimit;
 import io.sluicemq.testkit.TcpProxy;
 import io.sluicemq.testkit.TestCertificates;
 import io.sluicemq.testkit.TestDeadline;
@@ -181,6 +183,7 @@ class Amqp091LinkTest extends LinkedBrokers {
     }
 
     @Test
+    @ExceedsLimit("Pulled messages")
     void shouldPullBodiesLargerThanItsMemoryBesideAFullQueue() throws Exception {
         Node old = start("old", "").declare("full", "q");
         Node node = start("new", """
@@ -193,6 +196,7 @@ class Amqp091LinkTest extends LinkedBrokers {
             old.channel.basicPublish("", "full", null, new byte[5 << 20]);
         }
         node.awaitLink("full", LinkState.NO_CREDIT);
+        Bystander.assertProceeds(node.channel.getConnection());
 
         old.channel.basicPublish("", "q", null, new byte[5 << 20]);
         old.publish("q", 1, 50);

@@ -6,12 +6,15 @@ import ch.qos.logback.classic.Level;
 import com.rabbitmq.client.MessageProperties;
 import io.sluicemq.api.link.LinkState;
 import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
+import io.sluicemq.harness.Bystander;
+import io.sluicemq.testkit.ExceedsLimit;
 import io.sluicemq.testkit.LogCapture;
 import io.sluicemq.testkit.TestDeadline;
 import jakarta.jms.MessageConsumer;
 import jakarta.jms.Session;
 import java.util.List;
 import java.util.Map;
+import java.util.stream.IntStream;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -86,6 +89,7 @@ class LinkLimitsTest extends LinkedBrokers {
     }
 
     @Test
+    @ExceedsLimit({"Messages granted or unsettled", "Estimated bytes granted", "Bytes unsettled with"})
     void shouldKeepOtherQueuesFlowingWhenOneFillsUpWithLargeMessages() throws Exception {
         Node b = start("b", """
                 limits: {message-memory: 16MiB}
@@ -96,6 +100,7 @@ class LinkLimitsTest extends LinkedBrokers {
         publishBytes(a, "q", 16, 2 << 20);
         a.reload(entry("bridges", b.port(), STATIC));
         a.awaitLink("q", LinkState.NO_CREDIT);
+        Bystander.assertProceeds(a.channel.getConnection());
 
         a.publish("other", 0, 3000);
         b.consume("other", 100, true).awaitInOrder(3000);
@@ -161,6 +166,7 @@ class LinkLimitsTest extends LinkedBrokers {
     }
 
     @Test
+    @ExceedsLimit("Selector or causes")
     void shouldKeepTheConnectionWhenASelectorExceedsThePeersFrameSize() throws Exception {
         Node a = start("a", "limits: {frame-max: 4KiB}").declare("q");
         Node b = start("b", entry("federations", a.port(), "queues: [q]"));
@@ -170,6 +176,7 @@ class LinkLimitsTest extends LinkedBrokers {
         a.publish("q", 0, 1);
 
         eventually(() -> assertThat(consumer.receiveNoWait()).isNotNull());
+        Bystander.assertProceeds(a.channel.getConnection());
     }
 
     @ParameterizedTest
@@ -188,5 +195,37 @@ class LinkLimitsTest extends LinkedBrokers {
         a.reload(bridge);
         b.reload("");
         b.consume("q", 100, true).awaitInOrder(300);
+    }
+
+    @Test
+    @ExceedsLimit("Links in a session")
+    void shouldBeginAnotherSessionForManyQueues() throws Exception {
+        String[] queues = IntStream.range(0, 520).mapToObj(i -> "many." + i).toArray(String[]::new);
+        Node b = start("b", "");
+        Node a = start("a", "");
+        for (String queue : queues) {
+            a.channel.queueDeclareNoWait(queue, false, false, false, null);
+            a.channel.basicPublish("", queue, null, new byte[1]);
+        }
+        a.reload(entry("bridges", b.port(), "queues: ['many.*'], forward: always"));
+
+        eventually(() -> assertThat(b.broker.counters().readyMessages()).isEqualTo(queues.length));
+        Bystander.assertProceeds(b.channel.getConnection());
+    }
+
+    @Test
+    @ExceedsLimit("Interests")
+    void shouldRefuseOnlyTheLinkWithTooManyInterests() throws Exception {
+        Node a = start("a", "").declare("other");
+        Node b = start("b", "").declare("q", "other");
+        for (int i = 0; i < 17_000; i++) {
+            b.channel.queueBindNoWait("q", "amq.topic", "t." + "x".repeat(245) + i, null);
+        }
+        b.declare("q").reload(entry("federations", a.port(), "queues: [other], topics: ['t.#']"));
+
+        eventually(() -> assertThat(b.status().toString()).contains("binding keys exceed"));
+        a.publish("other", 0, 10);
+        Subscriber bystander = b.consume("other", 10, true);
+        eventually(() -> assertThat(bystander.received()).as("the bystander's messages").hasSize(10));
     }
 }

@@ -9,9 +9,11 @@ import com.rabbitmq.client.Channel;
 import com.rabbitmq.client.Delivery;
 import io.sluicemq.api.admin.Counter;
 import io.sluicemq.broker.settings.SlowConsumerPolicy;
+import io.sluicemq.harness.Bystander;
 import io.sluicemq.server.AddressOptions;
 import io.sluicemq.server.InternalBroker;
 import io.sluicemq.server.SlowConsumerOptions;
+import io.sluicemq.testkit.ExceedsLimit;
 import io.sluicemq.testkit.TestDeadline;
 import jakarta.jms.Connection;
 import jakarta.jms.DeliveryMode;
@@ -175,6 +177,7 @@ class EventsTest extends ManagedBroker {
     }
 
     @Test
+    @ExceedsLimit({"Event messages", "event-messages"})
     void shouldDropEventsInsteadOfBlockingOrEvictingMessages() throws Exception {
         Channel monitor = channel("monitor", "/");
         monitor.queueDeclare("small", true, false, false, null);
@@ -188,6 +191,7 @@ class EventsTest extends ManagedBroker {
         }
 
         await().until(() -> broker.counters().get(Counter.EVENTS_DROPPED) == 3);
+        Bystander.assertProceeds(channel("monitor", "/").getConnection());
         assertThat(monitor.basicGet("small", true).getBody()).containsExactly(7);
         assertReaches(() -> broker.counters().get(Counter.EVENTS_PUBLISHED), 0);
     }

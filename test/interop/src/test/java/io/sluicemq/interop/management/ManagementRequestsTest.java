@@ -9,6 +9,7 @@ import ch.qos.logback.classic.Level;
 import com.rabbitmq.client.AMQP;
 import com.rabbitmq.client.Channel;
 import com.rabbitmq.client.GetResponse;
+import io.sluicemq.testkit.ExceedsLimit;
 import io.sluicemq.testkit.LogCapture;
 import io.sluicemq.testkit.TestDeadline;
 import jakarta.jms.Connection;
@@ -227,6 +228,7 @@ class ManagementRequestsTest extends ManagedBroker {
     }
 
     @Test
+    @ExceedsLimit("Management requests")
     void shouldLimitBlockedOperationsAndStillAnswerQueries() throws Exception {
         Session session = session(Client.CORE, "operator");
         send(session, "small", 1);
@@ -243,7 +245,8 @@ class ManagementRequestsTest extends ManagedBroker {
         }
 
         assertThat(replies.poll(TestDeadline.MILLIS, TimeUnit.MILLISECONDS)).contains("too many operations");
-        assertThat(invoke(session, "queue.orders", "getMessageCount", "").getText()).isEqualTo("[29]");
+        assertThat(invoke(session, "queue.orders", "getMessageCount", "").getText()).as("the response to a bystander")
+                .isEqualTo("[29]");
     }
 
     @Test

@@ -18,6 +18,7 @@ import io.sluicemq.protocol.amqp091.codec.MethodId;
 import io.sluicemq.protocol.amqp091.codec.ServerFrameDecoder;
 import io.sluicemq.protocol.amqp091.codec.ShortString;
 import io.sluicemq.protocol.amqp091.codec.WireVersion;
+import io.sluicemq.testkit.ExceedsLimit;
 import io.sluicemq.testkit.FakeTransportConnection;
 import io.sluicemq.testkit.ManualLoop;
 import java.time.Duration;
@@ -27,6 +28,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Random;
 import java.util.function.Consumer;
+import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -163,6 +165,7 @@ class Amqp091ClientTest implements Amqp091Client.Listener, SaslClientExchange {
     }
 
     @Test
+    @ExceedsLimit("Incomplete messages from an AMQP")
     void shouldSkipAnOversizedHeaderWithoutBufferingIt() {
         open(10);
         new Channel(1).consume();
@@ -176,7 +179,8 @@ class Amqp091ClientTest implements Amqp091Client.Listener, SaslClientExchange {
             assertThat(transport.unconsumedBytes()).isLessThan(100);
         }
 
-        assertThat(events).containsExactly("1 delivery with 0 property bytes", "1 delivery with 2 property bytes");
+        assertThat(events).as("the refused message, and then a bystander's")
+                .containsExactly("1 delivery with 0 property bytes", "1 delivery with 2 property bytes");
     }
 
     static Stream<Consumer<ByteBuf>> violations() {
@@ -376,5 +380,21 @@ class Amqp091ClientTest implements Amqp091Client.Listener, SaslClientExchange {
     @Override
     public boolean verifySuccess(byte[] additionalData) {
         return true;
+    }
+
+    @Test
+    @ExceedsLimit("Large bodies in progress")
+    void shouldSendASmallMessageWhileALargeBodyWaitsForItsTurn() {
+        open(10);
+        List<Channel> channels = IntStream.rangeClosed(1, 6).mapToObj(Channel::new).toList();
+        transport.writable = false;
+        channels.subList(0, 5).forEach(each -> each.publish("large", LARGE));
+        channels.getLast().publish("small", 1);
+
+        transport.writable = true;
+        loop.run(client::writabilityChanged);
+
+        assertThat(sent()).as("the bystander overtakes the fifth large body").containsSubsequence("6 body", "1 body",
+                "5 header", "5 body");
     }
 }

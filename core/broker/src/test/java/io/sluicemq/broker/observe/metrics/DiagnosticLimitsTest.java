@@ -1,0 +1,47 @@
+package io.sluicemq.broker.observe.metrics;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import ch.qos.logback.classic.Level;
+import io.sluicemq.api.admin.BrokerEvent;
+import io.sluicemq.base.AuditLogger;
+import io.sluicemq.base.LogEvent;
+import io.sluicemq.testkit.ExceedsLimit;
+import io.sluicemq.testkit.LogCapture;
+import io.sluicemq.testkit.ManualLoop;
+import java.util.List;
+import java.util.stream.IntStream;
+import org.junit.jupiter.api.Test;
+
+/** A flood of diagnostic records does not displace those of others. */
+class DiagnosticLimitsTest {
+
+    @Test
+    @ExceedsLimit("Recent events")
+    void shouldEvictTheEventsOfTheBusiestVirtualHost() {
+        ManualLoop loop = ManualLoop.single();
+        RecentEventBuffer buffer = new RecentEventBuffer(loop);
+        List<BrokerEvent> events = IntStream.rangeClosed(0, 300)
+                .mapToObj(i -> new BrokerEvent(i, BrokerEvent.Kind.CONNECTION_OPENED, i == 0 ? "quiet" : "noisy", "c",
+                        ""))
+                .toList();
+
+        loop.run(() -> events.forEach(buffer::add));
+
+        assertThat(loop.call(buffer::all)).hasSize(RecentEventBuffer.MAX_PER_KIND).endsWith(events.getLast())
+                .as("the bystander's event").startsWith(events.getFirst(), events.get(102));
+    }
+
+    @Test
+    @ExceedsLimit("Audit: access denied")
+    void shouldAuditTheFirstDenialOfAnotherUser() {
+        AuditLogger audit = new AuditLogger(LogEvent.ACCESS_REFUSED, "access");
+        try (LogCapture log = new LogCapture()) {
+            IntStream.range(0, 100).forEach(_ -> audit.logDenied("noisy", "flood", 0));
+            audit.logDenied("ann", "queue 'orders'", 0);
+
+            assertThat(log.messages(Level.INFO)).hasSize(21).last().asString().as("the bystander's line")
+                    .contains("orders", "80");
+        }
+    }
+}
