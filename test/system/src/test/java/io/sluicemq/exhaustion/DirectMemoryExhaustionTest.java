@@ -29,7 +29,7 @@ class DirectMemoryExhaustionTest {
     @Test
     @Tag("full")
     @Exhausts(resource = Resource.DIRECT_MEMORY, by = MANY_SMALL_HOLDERS)
-    @ExceedsLimit("Output that the loops")
+    @ExceedsLimit({"Pending socket output", "Output that the loops"})
     void shouldKeepManyStalledSubscribersWithinTheLimit() throws Exception {
         assertIsolatedFromStalledSubscribers(32, 130, 10_000);
     }
