@@ -353,6 +353,9 @@ class RouteChangeTest {
         broker.settle();
         assertThat(page.join().messages()).hasSize(300).allMatch(each -> each.state() == MessageState.DEAD_LETTERING);
 
+        var preview = broker.engine.operations(null).previewPurge(new AdminCaller(user, "test"), "/", "q");
+        broker.settle();
+        assertThat(preview.join().messages()).isEqualTo(300);
         assertThat(operator.<Long>asks(reply -> operator.client.topology().purgeQueue("q", reply)).result())
                 .isEqualTo(300);
 

@@ -85,12 +85,14 @@ final class BacklogSaver {
                     ? " has no history of its own (history-max-age), so only messages that another history"
                             + " has recorded may be restored"
                     : " has no history (history-max-age)");
+        } else if (queue.gauges().pendingDeadLetters() > 0) {
+            obstacle = "a purge does not save the pending dead letters";
         } else if (recorder.omitsLargeBodies()) {
             obstacle = "the history has no memory for large messages";
         } else {
             obstacle = lackOfSpace(queue, own.maxSavedBytes(), recorder);
         }
-        return new PurgePreview(messagesOf(queue), bytesOf(queue),
+        return new PurgePreview(messagesOf(queue) + queue.gauges().pendingDeadLetters(), bytesOf(queue),
                 own == null || obstacle != null ? 0 : own.maxAgeMillis(), obstacle);
     }
 
