@@ -113,12 +113,27 @@ public final class AtomicJob {
         }
     }
 
+    /**
+    * Like {@link #start}, but up to {@value #MAX_IN_FLIGHT} units run now, however busy the loop is. The later commands of a
+    * connection then cannot overtake a small request. Its own quantum limits how many of those it makes.
+    */
+    public void startNow() {
+        if (!running) {
+            running = true;
+            run(MAX_IN_FLIGHT, false);
+        }
+    }
+
     private void runTurn() {
+        run(Math.max(STEP_UNITS, MAX_IN_FLIGHT / Math.max(1, tasks.yieldedJobs())), true);
+    }
+
+    private void run(int maxUnits, boolean timed) {
         try {
-            int left = Math.max(STEP_UNITS, MAX_IN_FLIGHT / Math.max(1, tasks.yieldedJobs()));
+            int left = maxUnits;
             while (left > 0 && !steps.isEmpty()) {
                 int units = Math.max(1, runStep());
-                left = jobs.hasTimeFor(units) ? left - units : 0;
+                left = !timed || jobs.hasTimeFor(units) ? left - units : 0;
             }
         } finally {
             running = !steps.isEmpty();

@@ -1,7 +1,6 @@
 package io.sluicemq.broker.queue;
 
 import io.sluicemq.api.Completion;
-import io.sluicemq.api.consumer.Delivery.Outcome;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.broker.queue.entry.QueueConsumer;
 import io.sluicemq.broker.queue.entry.QueueEntry;
@@ -35,7 +34,7 @@ final class DeferredSettlements {
     private static boolean isPacedByCaller(QueueCoordinator queue, QueueEntry entry) {
         QueueConsumer consumer = entry.assignedConsumer();
         return !consumer.isLocal() || consumer.isAdmin()
-                || (queue.hasPrepared() && entry.outcome() == Outcome.ACCEPTED);
+                || (queue.hasPrepared() && entry.outcome().isFinal());
     }
 
     private static boolean returnsMessage(QueueEntry entry) {

@@ -392,17 +392,18 @@ public final class ServerSession implements BrokerSession, QueueOwner, UnsentMes
                 return TouchedEntries.PER_OBJECT;
             });
         }
-        closing.then(() -> deleteOwned(ended, stepDone)).start();
+        closing.then(() -> deleteOwned(ended, stepDone)).startNow();
     }
 
     private void deleteOwned(Completion ended, Callback<@Nullable Void> stepDone) {
         // Owned queues do not survive a stop, and deleting them could delete a durable auto-delete exchange.
         for (QueueProxy owned : host.isStopping() ? List.<QueueProxy>of() : List.copyOf(ownedQueues)) {
             ended.addPending();
-            runOn(owned, stepDone, (queue, response) -> host.prepareRemoval(queue, () -> {
-                queue.remove();
-                host.respondAfterRemoval(queue.loop(), response, null);
-            }));
+            runOn(owned, stepDone,
+                    (Queue queue, CrossLoopCallback<@Nullable Void> response) -> host.prepareRemoval(queue, () -> {
+                        queue.remove();
+                        host.<@Nullable Void>respondAfterRemoval(queue.loop(), response, null);
+                    }));
         }
         for (String topic : addresses.temporaryTopics()) {
             ended.addPending();

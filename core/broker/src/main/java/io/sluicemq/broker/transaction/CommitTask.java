@@ -74,7 +74,7 @@ final class CommitTask implements Runnable {
                             request.buffer().releaseReplies(true);
                             request.callback().onSuccess(null);
                             request.buffer().releaseBodies();
-                        }).start();
+                        }).startNow();
             }
         };
     }
@@ -86,7 +86,7 @@ final class CommitTask implements Runnable {
         if (onAdmitted == null) {
             acks.forEach(each -> task.forEach(each.deliveries(), delivery -> addToRecord(delivery, each.outcome())));
         }
-        task.then(this::commitOrWait).start();
+        task.then(this::commitOrWait).startNow();
     }
 
     private void claim(PendingPublish publish) {
@@ -239,7 +239,7 @@ final class CommitTask implements Runnable {
         if (waits) {
             task.then(request.buffer()::onCommitted);
         }
-        task.then(done::seal).start();
+        task.then(done::seal).startNow();
     }
 
     private void enqueue(QueueProxy proxy, List<CommittedMessage> messages, boolean reserved) {

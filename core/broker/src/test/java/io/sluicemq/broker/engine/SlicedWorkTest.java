@@ -13,6 +13,7 @@ import io.sluicemq.api.session.XaResult;
 import io.sluicemq.api.session.XaSession;
 import io.sluicemq.api.session.XaSession.EndMode;
 import io.sluicemq.api.session.XaSession.StartMode;
+import io.sluicemq.base.resource.Holder;
 import io.sluicemq.broker.engine.JournaledTestBroker.Setup;
 import io.sluicemq.broker.engine.TestBroker.RecordingCallback;
 import io.sluicemq.broker.engine.TestBroker.TestClient;
@@ -121,6 +122,17 @@ class SlicedWorkTest {
         assertSliced(counter(Counter.READY_MESSAGES), COUNT + 1);
         committed.result();
         assertThat(consume(queue).texts()).isEqualTo(texts(COUNT + 1));
+    }
+
+    @Test
+    void shouldNotLetAPublishOvertakeASmallCommitOnABusyLoop() {
+        Transaction small = transaction("", "a", texts(2));
+        client.does(() -> {
+            assertThat(client.loop.jobs(Holder.BROKER).hasTimeFor(COUNT)).isFalse();
+            small.commit(new RecordingCallback<>());
+            client.client.producers().publish(persistent("a", "2"), null);
+        });
+        assertThat(consume("a").texts()).isEqualTo(texts(3));
     }
 
     @Test

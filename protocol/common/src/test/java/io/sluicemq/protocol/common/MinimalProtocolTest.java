@@ -169,7 +169,7 @@ class MinimalProtocolTest {
                         Message.NO_TTL, null);
                 client.session().producers().publish(message, null);
             }
-            assertThat(published).isBetween(50, 60);
+            assertThat(published).isBetween(20, 25); // 2 ms, at two simulated microseconds for each queue
         });
         assertThat(client.canRead()).isTrue();
     }
