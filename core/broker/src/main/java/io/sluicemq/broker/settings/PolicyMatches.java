@@ -28,7 +28,7 @@ public final class PolicyMatches {
     private final SnapshotRef<TreeMap<PolicySubject, List<AddressPolicy>>> results =
             new SnapshotRef<>(TreeMap.empty(ORDER));
     /** The index of each policy. The writer fills it on first use. */
-    private final Map<AddressPolicy, Integer> ranks = new HashMap<>();
+    private final Map<String, Integer> ranks = new HashMap<>();
 
     /** @param policies in their order of precedence */
     public PolicyMatches(List<AddressPolicy> policies) {
@@ -71,10 +71,16 @@ public final class PolicyMatches {
     private int rankOf(AddressPolicy policy) {
         if (ranks.isEmpty()) {
             for (int i = 0; i < policies.size(); i++) {
-                ranks.putIfAbsent(policies.get(i), i);
+                ranks.putIfAbsent(keyOf(policies.get(i)), i);
             }
         }
-        return ranks.getOrDefault(policy, Integer.MAX_VALUE);
+        return ranks.get(keyOf(policy)) instanceof Integer rank && policies.get(rank).equals(policy)
+                ? rank
+                : Integer.MAX_VALUE;
+    }
+
+    private static String keyOf(AddressPolicy policy) {
+        return policy.source().operator() + " " + policy.source().name();
     }
 
     /** Returns the policy or the operator policy of a result, whichever competes with {@code policy}. */
@@ -124,7 +130,8 @@ public final class PolicyMatches {
         private boolean matches(AddressPolicy policy) {
             if (earlier != null && earlierResult != null) {
                 AddressPolicy winner = rivalOf(policy, earlierResult);
-                if (earlier.rankOf(policy) <= (winner == null ? earlier.policies.size() : earlier.rankOf(winner))) {
+                int rank = earlier.rankOf(policy);
+                if (rank < earlier.policies.size() && (winner == null || rank <= earlier.rankOf(winner))) {
                     return policy.equals(winner);
                 }
             }
