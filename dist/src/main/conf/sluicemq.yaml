@@ -303,7 +303,8 @@ groups:
 # Allow loopback clients to log in with SASL ANONYMOUS.
 #anonymous-login: false
 
-# Number of event loop threads that serve connections and queues.
+# Number of event loop threads that serve connections and queues. The default counts only the processors for
+# which the memory suffices.
 #io-threads: 4
 
 # Maximum time an event loop may delay socket reads to batch many small pipelined writes, which saves CPU.
