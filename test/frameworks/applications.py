@@ -9,6 +9,7 @@ import sys
 from collections import Counter
 from pathlib import Path
 
+import full_disk
 import wildfly_configuration
 from harness import HERE, WORKLOAD_SECONDS, expect
 from scenario import WORKERS, WorkerScenario
@@ -239,6 +240,16 @@ def celery_features(environment):
     environment.run([sys.executable, HERE / "celery_checks.py"])
 
 
+def celery_full_disk(environment, nodes):
+    require("python3-celery")
+    full_disk.celery(environment, nodes)
+
+
+def spring_full_disk(environment, nodes):
+    require("python3-amqp")
+    full_disk.spring(environment, nodes, spring_java())
+
+
 def java_checks(environment, suite):
     environment.run([*spring_java(), "FrameworkChecks", suite, f"amqp://127.0.0.1:{environment.port}",
                      f"http://127.0.0.1:{environment.http_port}"])
@@ -294,6 +305,10 @@ APPLICATIONS = {
     "celery-features": celery_features,
     "spring-amqp-features": functools.partial(java_checks, suite="spring-amqp"),
     "spring-jms-features": functools.partial(java_checks, suite="spring-jms"),
+    "celery-full-disk": functools.partial(celery_full_disk, nodes=1),
+    "celery-full-cluster": functools.partial(celery_full_disk, nodes=3),
+    "spring-full-disk": functools.partial(spring_full_disk, nodes=1),
+    "spring-full-cluster": functools.partial(spring_full_disk, nodes=3),
     "hop": functools.partial(java_checks, suite="hop"),
     "amqp091-go": amqp091_go,
     "nagios": nagios,

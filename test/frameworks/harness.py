@@ -27,16 +27,17 @@ def expect(condition, problem):
         raise CheckFailed(problem)
 
 
-def free_ports(count):
+def free_ports(count, span=1):
     """The ports are below the ephemeral range, so that no client takes one while the broker restarts.
 
     The examples, the Java tests and test/operations, which can run at the same time, have other ranges.
+    Each result is the first of `span` consecutive ports.
     """
     def is_free(port):
         with socket.socket() as probe:
             return probe.connect_ex(("127.0.0.1", port)) != 0
 
-    ports = filter(is_free, random.sample(range(15000, 15600), 100))
+    ports = (port for port in random.sample(range(15000, 15600, span), 100) if all(map(is_free, range(port, port + span))))
     return [next(ports) for _ in range(count)]
 
 
