@@ -19,8 +19,14 @@ import java.util.stream.Stream;
  */
 final class CompactionPolicy {
 
-    /** A segment that is at least this live is never compacted. */
+    /** A segment that is at least this live is compacted only if the journal is about to be full. */
     private static final double FULL_RATIO = 0.9;
+
+    /**
+     * The ratio that applies then. A worker rewrites what it acknowledges, so the dead bytes that remain must be fewer than
+     * the workers' reserve.
+     */
+    private static final double LAST_RESORT_RATIO = 0.98;
     /** A cycle compacts the segments that are less live than this. */
     private static final double CYCLE_RATIO = 0.75;
     /** Copies from a segment that is less live than this may use the reserve of a full disk. */
@@ -45,6 +51,7 @@ final class CompactionPolicy {
     private long cycleEnd;
     private double cycleRatio;
     private boolean takesAnyGain;
+    private double fullRatio = FULL_RATIO;
 
     CompactionPolicy(ActiveSegmentList segments, JournalOptions options, Predicate<JournalSegment> isPinned) {
         this.segments = segments;
@@ -66,9 +73,20 @@ final class CompactionPolicy {
     /**
      * Returns the sparsest eligible segment with its eligible neighbors, in order; empty if there is none.
      *
+     * @param isNearlyFull whether even a small gain is worth the copying
      * @param capacityBytes the space available for copies from a segment that may not {@link #mayUseReserve use the reserve}
      */
-    List<JournalSegment> select(long replayStart, boolean spaceIsShort, long capacityBytes) {
+    List<JournalSegment> select(long replayStart, boolean spaceIsShort, boolean isNearlyFull, long capacityBytes) {
+        fullRatio = FULL_RATIO;
+        List<JournalSegment> selected = select(replayStart, spaceIsShort, capacityBytes);
+        if (!selected.isEmpty() || !isNearlyFull) {
+            return selected;
+        }
+        fullRatio = LAST_RESORT_RATIO;
+        return select(replayStart, spaceIsShort, capacityBytes);
+    }
+
+    private List<JournalSegment> select(long replayStart, boolean spaceIsShort, long capacityBytes) {
         retainedAfterVisit.keySet().removeIf(each -> each.deleted);
         List<JournalSegment> covered = Stream.of(segments.all()).takeWhile(each -> each.end <= replayStart)
                 .filter(each -> !spaceIsShort || !isPinned.test(each)).toList();
@@ -82,7 +100,7 @@ final class CompactionPolicy {
                 retainedAfterVisit.remove(each);
             }
             live += each.isIdle() ? 0 : Math.min(each.sizeBytes(), liveBytes(each));
-            dead += isCandidate(each) ? gainBytes(each) : 0;
+            dead += isCandidate(each) ? gainBytes(each, fullRatio) : 0;
             cycleContinues |= each.end <= cycleEnd && isSelectable(each, cycleRatio, capacityBytes);
         }
         if (!cycleContinues) {
@@ -108,22 +126,22 @@ final class CompactionPolicy {
         double sparse = options.compactionThreshold();
         double ratio = segment.hasCopies ? sparse * sparse : sparse;
         if (takesAnyGain) {
-            return Math.max(ratio, FULL_RATIO);
+            return Math.max(ratio, fullRatio);
         }
         return cycleEnd == 0 ? ratio : Math.max(ratio, segment.end <= cycleEnd ? cycleRatio : CYCLE_RATIO);
     }
 
     boolean isWorthCompacting(JournalSegment segment) {
-        return isBelow(segment, maxRatio(segment));
+        return liveRatio(segment) < maxRatio(segment) && gainBytes(segment, fullRatio) > 0;
     }
 
     private boolean isCandidate(JournalSegment segment) {
-        return segment.retainedRecords() > 0 && gainBytes(segment) > 0
+        return segment.retainedRecords() > 0 && gainBytes(segment, fullRatio) > 0
                 && segment.retainedBytes() < retainedAfterVisit.getOrDefault(segment, Long.MAX_VALUE);
     }
 
     private boolean isSelectable(JournalSegment segment, double maxRatio, long capacityBytes) {
-        return isCandidate(segment) && isBelow(segment, maxRatio)
+        return isCandidate(segment) && liveRatio(segment) < maxRatio
                 && (mayUseReserve(segment) || liveBytes(segment) <= capacityBytes);
     }
 
@@ -181,12 +199,16 @@ final class CompactionPolicy {
 
     /** The bytes that compacting the segment would free, or 0 if they are too few. Thread-safe. */
     static long gainBytes(JournalSegment segment) {
+        return gainBytes(segment, FULL_RATIO);
+    }
+
+    private static long gainBytes(JournalSegment segment, double fullRatio) {
         // The copies would leave a similar part of their segments unused.
         double unused = Math.min(MAX_UNUSED_RATIO,
                 (double) (SegmentHeader.BYTES + segment.unusedEndBytes) / segment.sizeBytes());
         long copyBytes = segment.retainedBytes() + segment.retainedRecords() * COPY_OVERHEAD_BYTES;
         long cost = Math.max(liveBytes(segment), (long) (copyBytes / (1 - unused)));
-        return cost < FULL_RATIO * segment.sizeBytes() ? segment.sizeBytes() - cost : 0;
+        return cost < fullRatio * segment.sizeBytes() ? segment.sizeBytes() - cost : 0;
     }
 
     private static double liveRatio(JournalSegment segment) {

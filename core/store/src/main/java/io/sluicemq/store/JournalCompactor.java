@@ -179,7 +179,9 @@ final class JournalCompactor {
             requestsOfCycle.add(request);
             policy.beginFullCycle(replayStart);
         }
-        List<JournalSegment> next = policy.select(replayStart, journal.isShortOfSpace(), capacityBytes());
+        boolean isShort = journal.isShortOfSpace();
+        boolean isNearlyFull = isShort && !journal.isReserveLow() && journal.space().isNearlyFull();
+        List<JournalSegment> next = policy.select(replayStart, isShort, isNearlyFull, capacityBytes());
         if (next.isEmpty() || !policy.isInFullCycle()) {
             requestsOfCycle.forEach(Runnable::run);
             requestsOfCycle.clear();

@@ -11,6 +11,7 @@ package io.sluicemq.store;
 public final class JournalSpace {
 
     private static final int RESERVE_SEGMENT_DIVISOR = 8;
+    private static final int NEARLY_FULL_DIVISOR = 32;
     /** Keeps sums of sizes from overflowing. */
     private static final long MAX_BYTES = 1L << 56;
 
@@ -71,6 +72,11 @@ public final class JournalSpace {
     /** Whether the written segments exceed three quarters of the capacity. */
     boolean isShort() {
         return isShort;
+    }
+
+    /** Visits every segment. */
+    boolean isNearlyFull() {
+        return writableBytes() < capacityBytes / NEARLY_FULL_DIVISOR;
     }
 
     long reserveSegmentBytes() {

@@ -23,8 +23,10 @@ import java.util.List;
 import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.TimeUnit;
+import java.util.function.IntFunction;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
@@ -50,7 +52,7 @@ class FullDiskDrainTest {
     }
 
     private static String settings(int diskMebibytes) {
-        return "virtual-hosts: [/, other]\nstorage: {max-size: " + diskMebibytes + "MiB}\n";
+        return "virtual-hosts: [/, other, third, fourth]\nstorage: {max-size: " + diskMebibytes + "MiB}\n";
     }
 
     private void start(int diskMebibytes) throws Exception {
@@ -72,8 +74,12 @@ class FullDiskDrainTest {
 
     /** Returns the number of confirmed jobs. One more stays blocked, on a connection of the workers' user and host. */
     private int fill(String virtualHost, int jobBytes) throws Exception {
+        return fill(virtualHost, jobBytes, _ -> "jobs");
+    }
+
+    private int fill(String virtualHost, int jobBytes, IntFunction<String> queues) throws Exception {
         Channel channel = channel(virtualHost);
-        for (String queue : List.of("jobs", "results")) {
+        for (String queue : List.of("jobs", "results", "forgotten")) {
             channel.queueDeclare(queue, true, false, false, null);
             channel.queueBind(queue, "amq.direct", queue);
         }
@@ -85,7 +91,7 @@ class FullDiskDrainTest {
         }, () -> {});
         channel.addConfirmListener((_, _) -> events.add("confirmed"), (_, _) -> events.add("rejected"));
         for (int jobs = 0;; jobs++) {
-            channel.basicPublish("", "jobs", MessageProperties.PERSISTENT_BASIC, new byte[jobBytes]);
+            channel.basicPublish("", queues.apply(jobs), MessageProperties.PERSISTENT_BASIC, new byte[jobBytes]);
             String event = events.poll(TestDeadline.SECONDS, TimeUnit.SECONDS);
             if (!"confirmed".equals(event)) {
                 assertThat(event).isEqualTo("blocked");
@@ -126,6 +132,10 @@ class FullDiskDrainTest {
     private void drainWithConfirms(int jobBytes, String target, int resultBytes, int jobsPerResult, boolean separate)
             throws Exception {
         int jobs = target.equals("jobs") ? fill("/", jobBytes) : fillBothHosts(jobBytes);
+        work(jobs, target, resultBytes, jobsPerResult, separate);
+    }
+
+    private void work(int jobs, String target, int resultBytes, int jobsPerResult, boolean separate) throws Exception {
         Channel consumer = channel("/");
         Channel publisher = separate ? channel("/") : consumer;
         BlockingQueue<Delivery> deliveries = new LinkedBlockingQueue<>();
@@ -155,6 +165,19 @@ class FullDiskDrainTest {
             throws Exception {
         start(24);
         drainWithConfirms(jobBytes, target, resultBytes, jobsPerResult, separate);
+    }
+
+    /** Each acknowledgement frees too little of its segment for ordinary compaction. */
+    @Test
+    @Tag("extended")
+    void shouldEmptyAQueueThatIsInterleavedWithAForgottenOne() throws Exception {
+        start(64);
+        int jobs = fill("/", 10_000, i -> i % 12 == 0 ? "jobs" : "forgotten") / 12;
+        for (String virtualHost : List.of("other", "third", "fourth")) {
+            fill(virtualHost, JOB_BYTES);
+        }
+
+        work(jobs, "results", 9_900, 1, false);
     }
 
     @ParameterizedTest
