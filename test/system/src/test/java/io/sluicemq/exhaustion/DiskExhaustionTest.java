@@ -127,7 +127,8 @@ class DiskExhaustionTest {
         eventually().untilAsserted(() -> assertThat(broker.usage(Resource.DISK))
                 .matches(usage -> usage.used() > usage.capacity() / 100 * 73));
         broker.assertIsolated(Resource.DISK, holder);
-        assertThat(broker.usage(Resource.DISK).capacity()).isGreaterThan((DISK_MEBIBYTES - 8L) << 20);
+        assertThat(broker.usage(Resource.DISK).capacity() + broker.usage(Resource.WORKER_DISK).capacity())
+                .isGreaterThan((DISK_MEBIBYTES - 8L) << 20);
         assertThat(broker.process().httpGet("/health/ready")).contains("\"status\":\"ready\"");
         assertThat(broker.process().log()).noneMatch(line -> line.contains("Journal is full"));
         flooding.set(false);

@@ -9,10 +9,14 @@ import java.util.Set;
  * Turns the activity of one application into credit and repayments. Guarded by the {@link WorkerReserve}.
  *
  * <p>A removal counts at once if the producers of its queue are blocked. Traffic through another queue frees nothing,
- * and would let any busy application grow a forgotten queue. Such removals count only after a <em>stall</em>, which shows
- * that the consumers depend on a refused send, and only up to the backlog at that time.
+ * and would let any busy application grow a forgotten queue. Such removals count as far as the sources shrink. The others
+ * count only after a <em>stall</em>, which shows that the consumers depend on a refused send, and only up to the backlog at
+ * that time.
  */
 final class ApplicationCredit {
+
+    /** Bounds the work of a repayment. The oldest of further debts pass to the user. */
+    private static final int MAX_DEBTORS = 256;
 
     private final WorkerReserve reserve;
     private final WorkerActivity activity;
@@ -36,6 +40,9 @@ final class ApplicationCredit {
 
     /** The removals that repay nothing until the ceiling has ended, because they may have freed no space. */
     private final long[] withheldBytes = new long[Medium.values().length];
+
+    /** The {@link #blockedBytes} when the backlog was last measured; -1 if it has not been during this alarm. */
+    private long measuredBlockedBytes = -1;
 
     private boolean stalled;
 
@@ -74,6 +81,32 @@ final class ApplicationCredit {
             boolean atCeiling = reserve.isAtCeiling(medium, user);
             withheldBytes[index] = atCeiling ? Math.min(others, reserve.recentBytes()) : 0;
             repay(medium, atCeiling ? freed : freed + others);
+        }
+    }
+
+    /** Lets the removals count by which the sources have shrunk since the first loan or refusal. Visits every source. */
+    void measureBacklog() {
+        if (measuredBlockedBytes >= 0) {
+            long shrinkage = activity.takeShrinkage();
+            long blocked = activity.blockedBytes();
+            countableBytes = Math.max(countableBytes, shrinkage - (blocked - measuredBlockedBytes));
+            measuredBlockedBytes = blocked;
+        }
+    }
+
+    void onRequest() {
+        if (measuredBlockedBytes < 0) {
+            activity.markBacklog();
+            measuredBlockedBytes = activity.blockedBytes();
+        }
+        settle();
+    }
+
+    void addDebtor(Borrower borrower) {
+        if (debtors.add(borrower) && debtors.size() > MAX_DEBTORS) {
+            Borrower oldest = debtors.stream().filter(each -> !each.hasTurn()).findFirst().orElseThrow();
+            oldest.abandonDebt();
+            debtors.remove(oldest);
         }
     }
 
@@ -132,6 +165,7 @@ final class ApplicationCredit {
     void reset() {
         earnedBytes = 0;
         countableBytes = 0;
+        measuredBlockedBytes = -1;
         stalled = false;
         checkedProgress = -1;
         stalledProgress = -1;

@@ -99,7 +99,7 @@ public final class Borrower {
                 application.settle();
                 spentBytes += sizeBytes;
                 debt(loan.medium()).add(loan.bytes(), false);
-                application.debtors().add(this);
+                application.addDebtor(this);
             }
         }
     }
@@ -126,20 +126,25 @@ public final class Borrower {
             if (!closed) {
                 application.settle();
                 closed = true;
-                for (Medium medium : Medium.values()) {
-                    debt(medium).moveTo(application.user().abandoned(medium));
-                }
-                endTurn();
+                abandonDebt();
                 reserve.remove(application, this);
             }
         }
+    }
+
+    void abandonDebt() {
+        for (Medium medium : Medium.values()) {
+            debt(medium).moveTo(application.user().abandoned(medium));
+        }
+        exceededTurn = false;
+        endTurn();
     }
 
     private @Nullable Offer offerOrWait(LoanRequest request, boolean isSending) {
         if (closed) {
             return null;
         }
-        application.settle();
+        application.onRequest();
         Offer offer = offer(request);
         if (offer == null) {
             exceededCredit |= isSending && request.sizeBytes() > creditBytes() + application.uncountedBytes();
@@ -189,7 +194,7 @@ public final class Borrower {
     private Loan take(LoanRequest request, Offer offer) {
         spentBytes += request.sizeBytes();
         debt(offer.loan.medium()).add(offer.loan.bytes(), offer.isExclusive);
-        application.debtors().add(this);
+        application.addDebtor(this);
         application.user().owners().addAll(request.owners());
         if (offer.isExclusive) {
             application.user().setTurn(this);
@@ -242,7 +247,7 @@ public final class Borrower {
         return disk.bytes() > 0 || memory.bytes() > 0;
     }
 
-    private boolean hasTurn() {
+    boolean hasTurn() {
         return application.user().turn() == this;
     }
 

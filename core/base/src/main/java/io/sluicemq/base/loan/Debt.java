@@ -33,6 +33,9 @@ final class Debt {
 
     private static final int MAX_MARGIN_DIVISOR = 16;
 
+    /** Of the exclusive half. A user with hung consumers never repays, and the sharing rule would leave too little. */
+    private static final double MAX_USER_PART = 0.625;
+
     private final Share common;
     private final Share exclusive;
     private long commonBytes;
@@ -67,7 +70,8 @@ final class Debt {
     }
 
     boolean fitsExclusive(long bytes) {
-        return withMargin(bytes) <= exclusive.headroom();
+        long userBytes = exclusive.enclosing(Holder.Kind.USER).used() + withMargin(bytes);
+        return withMargin(bytes) <= exclusive.headroom() && userBytes <= MAX_USER_PART * exclusive.ledger().capacity();
     }
 
     /** Any number of large sends leave room for smaller ones. */

@@ -31,6 +31,7 @@ public final class WorkerActivity {
     private final Map<Source, Integer> sources = new HashMap<>(0);
     private volatile @Nullable Runnable listener;
     private int connections;
+    private long lowestBacklogBytes;
     private volatile long expiredBytes;
 
     WorkerActivity(Holder application) {
@@ -61,12 +62,16 @@ public final class WorkerActivity {
     }
 
     public synchronized void addSource(Source source) {
-        sources.merge(source, 1, Integer::sum);
+        if (sources.merge(source, 1, Integer::sum) == 1) {
+            lowestBacklogBytes += source.backlogBytes();
+        }
     }
 
     /** Undoes one call of {@link #addSource}. */
     public synchronized void removeSource(Source source) {
-        sources.computeIfPresent(source, (_, count) -> count == 1 ? null : count - 1);
+        if (sources.computeIfPresent(source, (_, count) -> count == 1 ? null : count - 1) == null) {
+            lowestBacklogBytes = Math.max(0, lowestBacklogBytes - source.backlogBytes());
+        }
     }
 
     private void notifyListener() {
@@ -92,6 +97,23 @@ public final class WorkerActivity {
     synchronized long backlogBytes(boolean blocked) {
         return sources.keySet().stream().filter(each -> each.isBlocked() == blocked).mapToLong(Source::backlogBytes)
                 .sum();
+    }
+
+    /** Makes the current backlog of its sources the start for {@link #takeShrinkage}. */
+    synchronized void markBacklog() {
+        lowestBacklogBytes = sources.keySet().stream().mapToLong(Source::backlogBytes).sum();
+    }
+
+    /** Returns by how much the backlog has fallen below its lowest earlier value. */
+    synchronized long takeShrinkage() {
+        long before = lowestBacklogBytes;
+        markBacklog();
+        lowestBacklogBytes = Math.min(before, lowestBacklogBytes);
+        return before - lowestBacklogBytes;
+    }
+
+    synchronized int sourceCount() {
+        return sources.size();
     }
 
     long heldBytes() {

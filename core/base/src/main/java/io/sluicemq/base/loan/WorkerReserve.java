@@ -63,6 +63,9 @@ public final class WorkerReserve {
     private long recentBytes;
     private int borrowers;
 
+    /** The number of sources that the latest review has measured. */
+    private long sources;
+
     /** @param home the loop that runs the timers */
     public WorkerReserve(Loop home, long memoryBytes) {
         this.home = home;
@@ -199,7 +202,7 @@ public final class WorkerReserve {
     }
 
     private synchronized long reviewDelayNanos() {
-        return REVIEW_DELAY_NANOS + REVIEW_DELAY_NANOS_PER_BORROWER * borrowers;
+        return REVIEW_DELAY_NANOS + REVIEW_DELAY_NANOS_PER_BORROWER * (borrowers + sources);
     }
 
     /** Applies the repayments, and notifies the borrowers that can continue. */
@@ -209,7 +212,9 @@ public final class WorkerReserve {
         synchronized (this) {
             List<ApplicationCredit> all =
                     hosts.values().stream().flatMap(host -> host.applications.values().stream()).toList();
+            sources = all.stream().mapToLong(credit -> credit.activity().sourceCount()).sum();
             for (ApplicationCredit credit : all) {
+                credit.measureBacklog();
                 credit.settle();
                 needsCheck |= checksStalls ? credit.checkStall() : credit.mayStall();
             }
@@ -218,7 +223,7 @@ public final class WorkerReserve {
         if (needsCheck) {
             stallTimer.start(STALL_CHECK_NANOS, () -> review(true));
         }
-        ready.stream().distinct().forEach(Runnable::run);
+        ready.forEach(Runnable::run);
     }
 
     // ---- its size

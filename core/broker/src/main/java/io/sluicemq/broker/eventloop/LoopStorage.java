@@ -31,7 +31,6 @@ public final class LoopStorage {
     private final JournalReserve reserve;
     private final LoopMemoryTracker memory;
     private final ResourceAlarmMonitor alarms;
-    private final Runnable loanListener = this::onLoanAvailable;
 
     /** {@code duplicateIds} and {@code reserve} are shared by all loops. */
     LoopStorage(LoopMemoryTracker memory, LoopQueues queues, LoopCounters counters, int loops,
@@ -115,18 +114,6 @@ public final class LoopStorage {
         memory.pageOuts().onJournalCapacity();
         bodies.resumeWriters();
         crossLoop.resumeIfCaughtUp();
-    }
-
-    /** Returns the task that retries this loop's sends whose loans were refused. It may run on any thread. */
-    public Runnable loanListener() {
-        return loanListener;
-    }
-
-    private void onLoanAvailable() {
-        loop.execute(() -> {
-            alarms.refreshSessions();
-            bodies.onDiskSharesChanged();
-        });
     }
 
     private void onDiskSharesChanged(boolean anyLimited) {

@@ -114,7 +114,7 @@ public final class SessionConsumers implements ConsumerOperations {
     /** Only a consumer that can free space earns credit. */
     private void addWorker(QueueProxy queue, QueueConsumer consumer) {
         if (!consumer.browses() && !session.isAdmin() && queue.queue().kind().allows(QueueOperation.REMOVE)) {
-            consumer.setWorker(session.producers().flow().loans().onConsumerAdded(consumer.spec().queue()));
+            consumer.earnCreditFor(session.producers().flow().loans().onConsumerAdded(consumer.spec().queue()));
         }
     }
 

@@ -159,6 +159,11 @@ public final class SessionProducers
     }
 
     @Override
+    public void retryCredit() {
+        List.copyOf(credits).forEach(registry.credits()::retryIfAwaitingResources);
+    }
+
+    @Override
     public int creditLimit(Producer producer, RoutingResult route, long sizeBytes, boolean hasSent) {
         return flow.alarm().creditLimit(producer, route, sizeBytes, hasSent);
     }

@@ -211,7 +211,7 @@ class ChunkedBodyTest {
 
     @Test
     void shouldWaitForDiskSpaceThatAConsumerCanFree() {
-        start(new Setup(2, JournaledTestBroker.SMALL.withMaxBytes(704 << 10)));
+        start(new Setup(2, JournaledTestBroker.SMALL.withMaxBytes(768 << 10)));
         publish(to("q", true)).result();
         RecordingCallback<Void> second = publish(to("q", true));
         assertThat(second.done).isFalse();
@@ -225,7 +225,7 @@ class ChunkedBodyTest {
 
     @Test
     void shouldWaitForTheSpaceOfBodiesThatHaveBeenConsumed() {
-        start(new Setup(2, JournaledTestBroker.SMALL.withMaxBytes(704 << 10)));
+        start(new Setup(2, JournaledTestBroker.SMALL.withMaxBytes(768 << 10)));
         publish(to("q", true)).result();
         consume("q");
 

@@ -232,6 +232,42 @@ class WorkerLoanTest {
 
     @Test
     @Tag("full")
+    void shouldRepayTheLoansOfMoreProducersThanItTracks() {
+        fill("jobs");
+        owner.does(owner.client.producers()::abortBlockedPublishes);
+        TestClient worker = broker.connect(1);
+        List<Delivery> held = IntStream.range(0, 4).mapToObj(_ -> worker.gets("jobs")).toList();
+        for (int i = 0; i < 10; i++) {
+            TestClient publisher = broker.connect(i % 2);
+            IntStream.range(0, 40).forEach(_ -> assertThat(new Sender(publisher).sends(job("jobs", 1))).isTrue());
+        }
+        assertThat(reserve().used()).isPositive();
+
+        worker.settlesAll(held, Delivery.Outcome.ACCEPTED).result();
+
+        assertThat(await(() -> reserve().used() == 0)).isTrue();
+    }
+
+    @Test
+    @Tag("full")
+    void shouldStoreTheLastRepliesOfAWorkerThatAwaitsNoConfirms() {
+        Sender producer = new Sender(owner);
+        IntStream.range(0, 40).forEach(_ -> producer.sends(job("jobs", JOB_BYTES)));
+        fill("results");
+        Sender worker = new Sender(broker.connect(1));
+        List<RecordingCallback<Void>> replies = new ArrayList<>();
+
+        while (worker.client.gets("jobs") instanceof Delivery delivery) {
+            replies.add(worker.start(job("results", JOB_BYTES - 500)));
+            worker.client.settles(delivery, Delivery.Outcome.ACCEPTED).result();
+            broker.advanceMillis(5);
+        }
+
+        assertThat(await(() -> replies.stream().allMatch(each -> each.done))).isTrue();
+    }
+
+    @Test
+    @Tag("full")
     void shouldCoverASendOfAHundredthOfTheCapacity() {
         fill("jobs");
         TestClient worker = broker.connect(1);
@@ -297,7 +333,7 @@ class WorkerLoanTest {
         Sender sender = new Sender(worker);
         for (int i = 0; i < 100; i++) {
             Delivery delivery = worker.gets("jobs");
-            assertThat(sender.sends(job("jobs", 1_000))).as("the send of a bystander").isTrue();
+            assertThat(sender.sends(job("jobs", JOB_BYTES - 500))).as("the send of a bystander").isTrue();
             worker.settles(delivery, Delivery.Outcome.ACCEPTED).result();
         }
     }

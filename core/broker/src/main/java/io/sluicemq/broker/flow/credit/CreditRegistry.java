@@ -95,6 +95,12 @@ public final class CreditRegistry {
         awaitingResources.remove(credit);
     }
 
+    public void retryIfAwaitingResources(CreditReservation credit) {
+        if (awaitingResources.remove(credit)) {
+            credit.tryAcquire();
+        }
+    }
+
     public void resourcesRecovered() {
         List<CreditReservation> credits = List.copyOf(awaitingResources);
         awaitingResources.clear();

@@ -99,7 +99,7 @@ public final class CreditReservation implements ProducerCredits {
     /** Whether the producer has published since {@code max} last changed. */
     private boolean grows;
 
-    /** Whether the request waits until a rate limit has admitted the parked messages. */
+    /** Whether the request waits until a rate limit or a loan has admitted the parked messages. */
     private boolean awaitsParked;
     private @Nullable RateClaim rateWait;
 
@@ -486,6 +486,7 @@ public final class CreditReservation implements ProducerCredits {
             return;
         }
         registry.stopAwaitingResources(this);
+        awaitsParked = false;
         requested = Math.min(requested, allowed);
         if (mustWaitForRate()) {
             return;

@@ -53,6 +53,9 @@ public final class SessionFlow implements ConnectionPermit.Session, InputBudget.
 
         Transactions transactions();
 
+        /** Retries the requests for producer credit that an alarm has blocked. */
+        void retryCredit();
+
         /** Returns the queues of an exchange and a key, whatever their selectors are. */
         RoutingResult routeOfAddress(String exchange, String routingKey);
 
@@ -197,6 +200,12 @@ public final class SessionFlow implements ConnectionPermit.Session, InputBudget.
         admission.retryBlocked();
         alarm.refresh();
         spool.onAlarmChanged();
+    }
+
+    void onLoanAvailable() {
+        admission.retryBlocked();
+        alarm.refresh();
+        owner.retryCredit();
     }
 
     /** Call after the blocked publishes have been dropped. */

@@ -41,10 +41,21 @@ public final class SessionLoans implements ConnectionDiskState.Lender {
     private static final Key OVERFLOW = new Key(null, -3);
 
     /** @param producer null for commits and for producers with credit, whose messages may be part of a commit */
-    private record Key(@Nullable Object producer, long queueId) {}
+    private record Key(@Nullable Object producer, long queueId) implements Comparable<Key> {
+        /** A producer has an identity hash, which no client can choose. */
+        @Override
+        public int compareTo(Key other) {
+            return Long.compare(queueId, other.queueId);
+        }
+    }
 
     /** Refers to the queue by name, so that it keeps no deleted queue on the heap. */
-    private record Source(RoutingView host, String name) implements WorkerActivity.Source {
+    private record Source(RoutingView host, String name) implements WorkerActivity.Source, Comparable<Source> {
+        @Override
+        public int compareTo(Source other) {
+            return name.compareTo(other.name);
+        }
+
         @Override
         public long backlogBytes() {
             return host.table().queue(name) instanceof QueueProxy proxy ? proxy.queue().account().usedBytes() : 0;
@@ -274,12 +285,23 @@ public final class SessionLoans implements ConnectionDiskState.Lender {
         if (accounts.size() >= MAX_BORROWERS && key.queueId >= 0 && !closeIdleAccount()) {
             return accountOf(OVERFLOW);
         }
-        Account account = new Account(reserve.open(activity(), storage.loanListener()));
+        Account account = new Account(reserve.open(activity(), () -> storage.loop().execute(() -> onAvailable(key))));
         if (consumes) {
             account.borrower.markConsuming();
         }
         accounts.put(key, account);
         return account;
+    }
+
+    private void onAvailable(Key key) {
+        if (closed) {
+            return;
+        }
+        if (key.equals(UPLOADS)) {
+            storage.bodies().onLoanAvailable(session.disk());
+        } else {
+            session.onLoanAvailable();
+        }
     }
 
     private boolean closeIdleAccount() {

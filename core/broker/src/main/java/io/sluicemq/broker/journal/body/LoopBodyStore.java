@@ -213,6 +213,11 @@ public final class LoopBodyStore implements BodyStore {
         }
     }
 
+    /** Resumes the uploads of a connection that can borrow again. */
+    public void onLoanAvailable(ConnectionDiskState connection) {
+        limited.stream().filter(writer -> writer.disk() == connection).toList().forEach(this::resumeUnlessLimited);
+    }
+
     void resumeUnlessLimited(ChunkWriter writer) {
         if (limited.contains(writer) && !writer.isLimited()) {
             limited.remove(writer);

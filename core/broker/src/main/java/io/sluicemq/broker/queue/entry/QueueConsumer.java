@@ -394,8 +394,8 @@ public class QueueConsumer {
         owner = session;
     }
 
-    /** Call before the consumer is passed to its queue. */
-    public void setWorker(@Nullable WorkerActivity activity) {
+    /** Makes its deliveries count as credit of an application. Call before the consumer is passed to its queue. */
+    public void earnCreditFor(@Nullable WorkerActivity activity) {
         worker = activity;
     }
 
