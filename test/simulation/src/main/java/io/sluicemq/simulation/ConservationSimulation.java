@@ -102,6 +102,7 @@ final class ConservationSimulation implements ConservationBroker {
                 workload.runRound(STEPS_PER_ROUND);
                 simulation.checkEmpty();
             }
+            simulation.broker.awaitEmptyAccounts();
             events.merge("page in", simulation.broker.counters().get(Counter.PAGED_IN), Long::sum);
             return null;
         } catch (RuntimeException | AssertionError e) {

@@ -1,5 +1,6 @@
 package io.sluicemq.simulation;
 
+import io.sluicemq.simulation.drain.DrainSimulation;
 import io.sluicemq.simulation.feature.FeatureSimulation;
 import io.sluicemq.simulation.link.TopologySimulation;
 import java.time.Duration;
@@ -15,7 +16,7 @@ public final class Simulate {
 
     /**
      * Arguments: first seed, steps per seed, seed count, then any of {@code all}, {@code no-limits}, {@code credit},
-     * {@code filters}, {@code features}, {@code conservation} and {@code topologies}. Exits with 1 on failure.
+     * {@code filters}, {@code features}, {@code conservation}, {@code drain} and {@code topologies}. Exits with 1 on failure.
      */
     public static void main(String[] arguments) {
         long first = Long.parseLong(arguments[0]);
@@ -32,15 +33,18 @@ public final class Simulate {
         SimulationStatistics statistics = new SimulationStatistics();
         long begun = System.nanoTime();
         long found = 0;
-        boolean conservation = others.contains("conservation");
-        boolean topologies = others.contains("topologies");
         Map<String, Long> events = new TreeMap<>();
         for (long seed = first; seed < first + count; seed++) {
-            String problem = conservation
-                    ? ConservationSimulation.run(seed, steps, events)
-                    : topologies
-                            ? TopologySimulation.run(seed, steps, events)
-                            : problem(seed, steps, limited, credit, filters, statistics);
+            String problem;
+            if (others.contains("conservation")) {
+                problem = ConservationSimulation.run(seed, steps, events);
+            } else if (others.contains("topologies")) {
+                problem = TopologySimulation.run(seed, steps, events);
+            } else if (others.contains("drain")) {
+                problem = DrainSimulation.run(seed, events);
+            } else {
+                problem = problem(seed, steps, limited, credit, filters, statistics);
+            }
             if (problem != null) {
                 System.out.println(problem);
                 found++;
@@ -52,7 +56,7 @@ public final class Simulate {
                         Duration.ofNanos(System.nanoTime() - begun).toSeconds());
             }
         }
-        System.out.println(conservation || topologies ? events : statistics);
+        System.out.println(events.isEmpty() ? statistics : events);
         if (found > 0) {
             System.exit(1);
         }

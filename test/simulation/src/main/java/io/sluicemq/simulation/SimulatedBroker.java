@@ -139,6 +139,14 @@ public final class SimulatedBroker {
         return done.getAsBoolean();
     }
 
+    /** Ends a run with the {@link LivenessPhase}. The queues must be empty or have consumers. */
+    public void awaitEmptyAccounts() {
+        new LivenessPhase(() -> {
+            loops.passTime(MAX_DELAY_NANOS / 10);
+            drive();
+        }, loops::nanoTime).awaitEmptyAccounts(List.of(engine));
+    }
+
     public BrokerCounters counters() {
         CompletableFuture<BrokerCounters> counters = engine.counters();
         drive();

@@ -474,6 +474,7 @@ final class Simulation {
             contents = broker.takeAll(reader, ledger.queues.values());
         }
         checker.checkEmpty();
+        broker.awaitEmptyAccounts();
         statistics.dropped(before.get(Counter.DROPPED_BY_POLICY));
         broker.clear(reader, ledger.queues.values(), contents);
         checker.checkEmpty();

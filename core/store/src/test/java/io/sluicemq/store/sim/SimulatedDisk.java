@@ -123,7 +123,11 @@ public final class SimulatedDisk implements Disk {
     }
 
     public synchronized long usedBytes() {
-        return files.values().stream().mapToLong(each -> each.seen.length).sum();
+        long bytes = 0;
+        for (Content each : files.values()) {
+            bytes += each.seen.length;
+        }
+        return bytes;
     }
 
     /** Simulates a power cycle or, with {@link Loss#NONE}, the end of the process. Invalidates all open files. */

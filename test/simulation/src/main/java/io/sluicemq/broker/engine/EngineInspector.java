@@ -1,6 +1,7 @@
 package io.sluicemq.broker.engine;
 
 import io.sluicemq.api.admin.Counter;
+import io.sluicemq.api.session.Permit;
 import io.sluicemq.broker.eventloop.QueueProxy;
 import io.sluicemq.broker.eventloop.RoutingResult;
 import io.sluicemq.broker.flow.AdmissionController;
@@ -19,6 +20,7 @@ import java.util.IdentityHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import java.util.TreeSet;
 import org.jspecify.annotations.Nullable;
 
 /** Read-only access to the engine's internals between loop iterations. */
@@ -178,6 +180,24 @@ public final class EngineInspector {
                 || (alarms.hasMemoryAlarm() && RoutingResult.of(request.targets()).exceedsMemoryShare());
     }
 
+    /** Describes what the sessions, and the broker's own messages in their virtual hosts, wait for. */
+    public Set<String> describeWaits() {
+        Set<String> waits = new TreeSet<>();
+        for (int i = 0; i < engine.loops(); i++) {
+            for (ServerSession session : engine.sessions(i).all()) {
+                session.producers().admission().waits()
+                        .forEach(wait -> waits.add(session + " awaits " + wait.holder()));
+                ((Permit) session.producers().inputReport()).waits()
+                        .forEach(wait -> waits.add(session + " is paused for " + wait.reason()));
+                for (int loop = 0; loop < engine.loops(); loop++) {
+                    session.host().queueHost(loop).admission().waits()
+                            .forEach(wait -> waits.add("the broker awaits " + wait.holder()));
+                }
+            }
+        }
+        return waits;
+    }
+
     /** Reads one counter, which is much cheaper than a snapshot. Not for those that only a snapshot updates. */
     public long count(Counter counter) {
         long sum = 0;
@@ -185,6 +205,10 @@ public final class EngineInspector {
             sum += engine.context(i).metrics().counters().get(counter);
         }
         return sum;
+    }
+
+    public long messageBytes() {
+        return count(Counter.MESSAGE_BYTES);
     }
 
     public BrokerCounters counters() {

@@ -1,5 +1,6 @@
 package io.sluicemq.simulation.cluster;
 
+import io.sluicemq.simulation.LivenessPhase;
 import io.sluicemq.store.disk.Disk;
 import io.sluicemq.store.replica.EpochEndedException;
 import io.sluicemq.store.sim.SimulatedDisk;
@@ -18,6 +19,7 @@ import java.util.function.BooleanSupplier;
 public final class ClusterSimulation {
     private static final int MEMBERS = 3;
     private static final int MAX_HEALING_STEPS = 100_000;
+    private static final int STEPS_PER_AUDIT = 50;
 
     /** The work that one or more runs have done. */
     public record Totals(long epochs, long entries, long confirmed) {
@@ -76,6 +78,10 @@ public final class ClusterSimulation {
         runUntil(leader.engine.client::isIdle);
         long confirmed = history.verify();
         compareReplicas();
+        leader.engine.awaitEmptyAccounts(new LivenessPhase(() -> {
+            long end = steps + STEPS_PER_AUDIT;
+            runUntil(() -> steps >= end);
+        }, () -> nanos));
         return new Totals(epochs, log.committed.size(), confirmed);
     }
 

@@ -177,6 +177,13 @@ final class ClusterWorkload implements SessionListener {
         });
     }
 
+    void acknowledgeAll() {
+        loop.execute(() -> {
+            unacked.forEach(each -> each.delivery.settle(Delivery.Outcome.ACCEPTED));
+            unacked.clear();
+        });
+    }
+
     private void drain(String queue) {
         get(queue, copy -> {
             copy.ackSent = true;

@@ -4,6 +4,7 @@ import io.sluicemq.broker.engine.BrokerEngine;
 import io.sluicemq.broker.engine.RecoveredBrokerState;
 import io.sluicemq.broker.engine.WaitInvariant;
 import io.sluicemq.broker.settings.config.BrokerConfig;
+import io.sluicemq.simulation.LivenessPhase;
 import io.sluicemq.simulation.SimulatedMessageFormat;
 import io.sluicemq.store.JournalOptions;
 import io.sluicemq.store.JournalState;
@@ -53,6 +54,12 @@ final class SimulatedLeader {
                 .withFormats(List.of(SimulatedMessageFormat.FORMAT));
         engine = new BrokerEngine(config, List.of(loops.get(0), loops.get(1)), store, this::onJournalState);
         client = new ClusterWorkload(simulation, engine, loops.get(simulation.random.nextInt(2)), ++simulation.epochs);
+    }
+
+    /** Call after the client has taken all messages. */
+    void awaitEmptyAccounts(LivenessPhase liveness) {
+        client.acknowledgeAll();
+        liveness.awaitEmptyAccounts(List.of(engine));
     }
 
     private void onJournalState(JournalState state) {

@@ -152,6 +152,7 @@ public final class FeatureSimulation {
         broker().driveUntil(() -> broker().retained() == 0, 5 * QUIET_NANOS);
         unless(broker().retained() == 0, "%d records are kept for empty queues: %s", broker().retained(),
                 broker().counters());
+        broker().awaitEmptyAccounts();
     }
 
     private void open(long nowNanos) {

@@ -60,7 +60,9 @@ public final class IncidentCampaign implements Callable<Integer> {
             scenario.run(random.nextInt(90, 120));
             scenario.expect(injection.name(), injection.cause());
             stage = Stage.ADVICE;
-            return new Result(fault, Stage.PASSED, scenario.followAdvice(), "");
+            int rounds = scenario.followAdvice();
+            scenario.drain();
+            return new Result(fault, Stage.PASSED, rounds, "");
         } catch (AssertionError e) {
             return new Result(fault, stage, 0, e.getMessage() + (e.getCause() == null ? "" : ": " + e.getCause()));
         }

@@ -2,6 +2,7 @@ package io.sluicemq.simulation.incident;
 
 import io.sluicemq.api.admin.AdminCaller;
 import io.sluicemq.api.admin.BrokerAdmin;
+import io.sluicemq.api.admin.QueueDescriptor;
 import io.sluicemq.api.auth.UserAccess;
 import io.sluicemq.api.auth.UserPrincipal;
 import io.sluicemq.api.diagnosis.Incident;
@@ -12,6 +13,7 @@ import io.sluicemq.api.diagnosis.Verdict;
 import io.sluicemq.api.link.LinkPolicy;
 import io.sluicemq.api.link.LinkState;
 import io.sluicemq.api.link.LinkStatus;
+import io.sluicemq.api.topology.QueueKind;
 import io.sluicemq.api.topology.TopologyOperations.BindingSpec;
 import io.sluicemq.api.topology.TopologyOperations.ExchangeSpec;
 import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
@@ -26,6 +28,7 @@ import io.sluicemq.broker.settings.AddressFullPolicy;
 import io.sluicemq.broker.settings.AddressRule;
 import io.sluicemq.broker.settings.AddressSettings;
 import io.sluicemq.broker.settings.config.BrokerConfig;
+import io.sluicemq.simulation.LivenessPhase;
 import io.sluicemq.simulation.SimulatedMessageFormat;
 import io.sluicemq.store.JournalOptions;
 import io.sluicemq.store.sim.ManualWorkerScheduler;
@@ -243,6 +246,21 @@ public final class Scenario {
             run(Math.min(5, left));
             check(verdict().incidents().isEmpty(), "expected no incident");
         }
+    }
+
+    /** Ends a run with the {@link LivenessPhase}: the producers stop, and each queue gets one healthy consumer. */
+    void drain() {
+        producers.clear();
+        consumers.forEach(ScenarioConsumer::leave);
+        consumers.clear();
+        for (QueueDescriptor queue : admin.queues(HOST)) {
+            if (queue.spec().kind() == QueueKind.STREAM) {
+                deleteQueue(queue.name()); // reading removes nothing from it
+            } else if (queue.spec().kind() == QueueKind.CLIENT) {
+                consumer("drain", queue.name()).rate(100_000).prefetch(1000);
+            }
+        }
+        new LivenessPhase(() -> run(1), loops::nanoTime).awaitEmptyAccounts(List.of(engine));
     }
 
     <T> T await(CompletableFuture<T> future) {

@@ -52,6 +52,7 @@ public final class BridgeSimulation extends SimulatedBrokers {
             simulation.start();
             simulation.runWorkload(steps);
             simulation.finish();
+            simulation.drainWithinLimits(steps / 8);
             return new Totals(simulation.ledger.forwarded(), simulation.crashes, simulation.cuts);
         } catch (RuntimeException | AssertionError e) {
             throw simulation
@@ -61,7 +62,7 @@ public final class BridgeSimulation extends SimulatedBrokers {
     }
 
     @Override
-    void onStarted(SimulatedNode node) {
+    protected void onStarted(SimulatedNode node) {
         reloadLinks(node);
         node.client = new BridgeWorkload(this, node, node.pickLoop());
     }
@@ -148,14 +149,26 @@ public final class BridgeSimulation extends SimulatedBrokers {
         return new AddressSettings(rules);
     }
 
-    private void finish() {
+    /** Fills the queues again, because {@link #finish} has lifted the limits to find stranded messages. */
+    private void drainWithinLimits(int steps) {
+        onAllClients(BridgeWorkload::holdDeliveries);
+        nodes.forEach(node -> node.setLimits(randomLimits()));
+        runWorkload(steps);
+        endFaults();
+        BridgeLayout.QUEUES.forEach(queue -> onAllClients(client -> client.subscribe(queue, false)));
+        liveness().await(() -> ledger.outstanding().size(),
+                () -> ledger.outstanding().isEmpty() ? null : "lost or stranded: " + ledger.outstanding().getFirst());
+        liveness().awaitEmptyAccounts(engines());
+        checkOperations();
+    }
+
+    private void endFaults() {
         losesRefusals = false;
         for (SimulatedNode node : nodes) {
             if (node.hasFailed()) {
                 crash(node);
             }
             node.repairDisk();
-            node.setLimits(AddressSettings.NONE);
         }
         for (int round = 0; nodes.stream().anyMatch(node -> node.client.session == null); round++) {
             InvariantViolationError.unless(round < 10_000, "a client cannot connect");
@@ -163,6 +176,11 @@ public final class BridgeSimulation extends SimulatedBrokers {
             passTime(TICK_NANOS / 10);
         }
         onAllClients(BridgeWorkload::acknowledgeAll);
+    }
+
+    private void finish() {
+        nodes.forEach(node -> node.setLimits(AddressSettings.NONE));
+        endFaults();
         if (!layout.onDemand()) {
             // A static bridge retries a full queue for as long as it stays full.
             onAllClients(client -> client.subscribe(BridgeLayout.BOUNDED, false));

@@ -151,6 +151,12 @@ final class BridgeWorkload extends SimulatedSession {
         }
     }
 
+    /** Undoes {@link #acknowledgeAll}, and cancels the consumers. */
+    void holdDeliveries() {
+        acknowledgesAtOnce = false;
+        List.copyOf(consumers).forEach(Subscriber::cancel);
+    }
+
     private void settle(HeldDelivery next, boolean accept) {
         if (!accept) {
             ledger.onRequeued(next.copy);

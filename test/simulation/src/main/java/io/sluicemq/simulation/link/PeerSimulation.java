@@ -151,7 +151,7 @@ public final class PeerSimulation extends SimulatedBrokers {
     // ---- the brokers
 
     @Override
-    void onStarted(SimulatedNode node) {
+    protected void onStarted(SimulatedNode node) {
         clients[node.index] = new PeerWorkload(this, node, node.pickLoop());
         if (node.index == 0 && nodes.size() == 2) {
             withheldMemory = 0;
@@ -366,6 +366,7 @@ public final class PeerSimulation extends SimulatedBrokers {
         InvariantViolationError.unless(missing().isEmpty(), "lost: %s", missing());
         InvariantViolationError.unless(linkMemory().used() == 0, "leak: %d bytes", linkMemory().used());
         nodes.forEach(SimulatedNode::checkEmpty);
+        liveness().awaitEmptyAccounts(engines());
         checkOperations();
     }
 

@@ -2,36 +2,40 @@ package io.sluicemq.simulation.link;
 
 import io.sluicemq.api.transport.ProtocolEngine;
 import io.sluicemq.api.transport.TransportConnection;
+import io.sluicemq.broker.engine.BrokerEngine;
+import io.sluicemq.broker.settings.AddressLimits;
 import io.sluicemq.simulation.InvariantViolationError;
+import io.sluicemq.simulation.LivenessPhase;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
 import java.util.SplittableRandom;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.random.RandomGenerator;
 
 /** Brokers that run on the caller's thread in virtual time, and the network between them. */
-abstract class SimulatedBrokers {
+public abstract class SimulatedBrokers {
 
-    static final long TICK_NANOS = TimeUnit.MILLISECONDS.toNanos(10);
+    protected static final long TICK_NANOS = TimeUnit.MILLISECONDS.toNanos(10);
 
-    final long seed;
-    final RandomGenerator random;
-    final List<SimulatedNode> nodes = new ArrayList<>();
+    protected final long seed;
+    protected final RandomGenerator random;
+    protected final List<SimulatedNode> nodes = new ArrayList<>();
     boolean losesRefusals;
 
     private final List<CompletableFuture<?>> operations = new ArrayList<>();
     private long elapsedNanos;
     private long activeNanos;
 
-    SimulatedBrokers(long seed) {
+    protected SimulatedBrokers(long seed) {
         this.seed = seed;
         this.random = new SplittableRandom(seed);
     }
 
     /** Called each time that a broker has started. */
-    abstract void onStarted(SimulatedNode node);
+    protected abstract void onStarted(SimulatedNode node);
 
     /** Returns the engine that serves a link on the broker to which it connects. */
     ProtocolEngine accept(SimulatedNode node, TransportConnection transport) {
@@ -46,15 +50,39 @@ abstract class SimulatedBrokers {
         return 30_000;
     }
 
-    List<String> virtualHosts() {
+    protected List<String> virtualHosts() {
         return List.of("/");
     }
 
-    <T> T pick(List<T> choices) {
+    protected Map<String, AddressLimits> virtualHostLimits() {
+        return Map.of();
+    }
+
+    /** Returns the size of a disk that has no fault. */
+    protected long diskBytes() {
+        return Long.MAX_VALUE;
+    }
+
+    /** Returns whether to check the waits after the current iteration, which visits every blocked request. */
+    protected boolean checksWaits() {
+        return true;
+    }
+
+    /** Returns a phase whose steps run the brokers and their network. */
+    LivenessPhase liveness() {
+        return new LivenessPhase(() -> passTime(stepAll(0.6) || stepAll(1) ? TICK_NANOS / 100 : TICK_NANOS),
+                this::elapsedNanos);
+    }
+
+    protected List<BrokerEngine> engines() {
+        return nodes.stream().map(node -> node.engine).toList();
+    }
+
+    protected <T> T pick(List<T> choices) {
         return choices.get(random.nextInt(choices.size()));
     }
 
-    long elapsedNanos() {
+    protected long elapsedNanos() {
         return elapsedNanos;
     }
 
@@ -69,7 +97,7 @@ abstract class SimulatedBrokers {
     }
 
     /** The operation must not fail, but a crash may keep it from completing. */
-    void expectSuccess(CompletableFuture<?> operation) {
+    protected void expectSuccess(CompletableFuture<?> operation) {
         operations.add(operation);
     }
 
@@ -86,7 +114,7 @@ abstract class SimulatedBrokers {
         return new AssertionError(report.toString(), cause);
     }
 
-    void checkOperations() {
+    protected void checkOperations() {
         operations.stream().filter(CompletableFuture::isDone).forEach(CompletableFuture::join);
     }
 
@@ -100,7 +128,7 @@ abstract class SimulatedBrokers {
         }
     }
 
-    boolean stepAll(double probability) {
+    protected boolean stepAll(double probability) {
         boolean worked = false;
         for (SimulatedNode node : nodes) {
             worked |= node.step(probability);
@@ -108,7 +136,7 @@ abstract class SimulatedBrokers {
         return worked;
     }
 
-    void passTime(long nanos) {
+    protected void passTime(long nanos) {
         elapsedNanos += nanos;
         nodes.forEach(node -> node.passTime(nanos));
     }

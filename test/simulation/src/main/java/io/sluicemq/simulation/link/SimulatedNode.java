@@ -39,13 +39,13 @@ import java.util.random.RandomGenerator;
 import java.util.stream.IntStream;
 
 /** One broker with its link engine and one client. Only its disk survives a crash. */
-final class SimulatedNode {
+public final class SimulatedNode {
 
-    final int index;
+    public final int index;
     final SimulatedDisk disk = new SimulatedDisk();
     final List<SimulatedSocket> sockets = new ArrayList<>();
-    BrokerEngine engine;
-    LinkEngine links;
+    public BrokerEngine engine;
+    public LinkEngine links;
     Amqp10Options protocolOptions;
     BridgeWorkload client;
 
@@ -62,11 +62,12 @@ final class SimulatedNode {
     private AddressSettings limits = AddressSettings.NONE;
     private int names;
 
-    SimulatedNode(SimulatedBrokers simulation, int index, SimulationProfile profile) {
+    public SimulatedNode(SimulatedBrokers simulation, int index, SimulationProfile profile) {
         this.simulation = simulation;
         this.index = index;
         this.random = simulation.random;
         this.profile = profile;
+        disk.setCapacityBytes(simulation.diskBytes());
         start();
     }
 
@@ -88,7 +89,9 @@ final class SimulatedNode {
                 List.of(SimulatedMessageFormat.FORMAT, Amqp091MessageFormat.INSTANCE, Amqp10MessageFormat.INSTANCE);
         BrokerConfig config = new BrokerConfig(simulation.virtualHosts(), 4 * profile.memoryBytes(), nextName);
         engine = new BrokerEngine(
-                config.withFormats(formats).withFilters(RemainderSelector::new).withAddressSettings(limits), loops,
+                config.withFormats(formats).withFilters(RemainderSelector::new).withAddressSettings(limits)
+                        .withVirtualHostLimits(simulation.virtualHostLimits()),
+                loops,
                 store, state -> {});
         AnonymousLinkLogin login = new AnonymousLinkLogin("link");
         protocolOptions = protocolOptions(new TerminusOptions(false, RemainderSelector::new, nextName));
@@ -106,7 +109,7 @@ final class SimulatedNode {
         simulation.onStarted(this);
     }
 
-    ManualLoop pickLoop() {
+    public ManualLoop pickLoop() {
         return simulation.pick(loops);
     }
 
@@ -126,7 +129,7 @@ final class SimulatedNode {
         peer.sockets.add(far);
     }
 
-    void crash() {
+    public void crash() {
         sockets.forEach(SimulatedSocket::cut);
         sockets.clear();
         disk.crash(random, simulation.pick(List.of(SimulatedDisk.Loss.values())));
@@ -136,11 +139,11 @@ final class SimulatedNode {
 
     void repairDisk() {
         diskStalled = false;
-        disk.setCapacityBytes(Long.MAX_VALUE);
+        disk.setCapacityBytes(simulation.diskBytes());
         disk.failSync(Integer.MAX_VALUE);
     }
 
-    void setLimits(AddressSettings settings) {
+    public void setLimits(AddressSettings settings) {
         limits = settings;
         engine.addressSettings(settings);
     }
@@ -155,7 +158,9 @@ final class SimulatedNode {
         for (ManualLoop loop : loops) {
             if (loop.isReady() && random.nextDouble() < probability) {
                 loop.runIteration();
-                WaitInvariant.check(engine, group, workers.isReady() || journal.durable() < journal.end());
+                if (simulation.checksWaits()) {
+                    WaitInvariant.check(engine, group, workers.isReady() || journal.durable() < journal.end());
+                }
                 worked = true;
             }
         }
@@ -167,18 +172,18 @@ final class SimulatedNode {
     }
 
     /** Gives the journal's workers further turns. */
-    void stepWorkers(int steps) {
+    public void stepWorkers(int steps) {
         int left = steps;
         while (left > 0 && workers.step(random)) {
             left--;
         }
     }
 
-    Journal journal() {
+    public Journal journal() {
         return journal;
     }
 
-    boolean hasFailed() {
+    public boolean hasFailed() {
         return journal.state().isFinal();
     }
 

@@ -148,12 +148,12 @@ public final class TopologySimulation extends SimulatedBrokers {
     }
 
     @Override
-    List<String> virtualHosts() {
+    protected List<String> virtualHosts() {
         return List.of("/", OTHER);
     }
 
     @Override
-    void onStarted(SimulatedNode node) {
+    protected void onStarted(SimulatedNode node) {
         node.disk.setCapacityBytes(CAPACITY_BYTES + FREE_LIMIT_BYTES);
         if (published > 0) {
             startLinks(node);
@@ -374,6 +374,7 @@ public final class TopologySimulation extends SimulatedBrokers {
         await("deleted queues keep memory or records", () -> sites.stream()
                 .allMatch(site -> site.inspector.counters().messageBytes() == 0
                         && site.node.journal().segmentUsage().stream().allMatch(each -> each.retainedRecords() == 0)));
+        liveness().awaitEmptyAccounts(engines());
         checkOperations();
     }
 

@@ -17,6 +17,7 @@ import io.sluicemq.metadata.ReloadableConfig;
 import io.sluicemq.metadata.config.ServerConfigKeys;
 import io.sluicemq.metadata.config.format.ConfigException;
 import io.sluicemq.metadata.config.stored.SettingOverrides;
+import io.sluicemq.simulation.LivenessPhase;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
@@ -68,6 +69,7 @@ final class MetadataSimulation {
     /** The values that each entry may have. */
     private final Map<String, Set<Long>> possible = new TreeMap<>();
     private boolean faults;
+    private long elapsedNanos;
     private long nextValue = 1;
 
     MetadataSimulation(long seed) {
@@ -107,7 +109,7 @@ final class MetadataSimulation {
             }
             faults = false;
             repair();
-            runUntil("the end", this::isSettled);
+            new LivenessPhase(this::tick, () -> elapsedNanos).await(() -> 0, () -> isSettled() ? null : toString());
             for (Subject subject : Subject.values()) {
                 NAMES.forEach(name -> shards.forEach(shard -> verify(subject, name, shard)));
             }
@@ -208,6 +210,7 @@ final class MetadataSimulation {
     }
 
     private void tick() {
+        elapsedNanos += TICK_NANOS;
         if (faults && random.nextInt(150) == 0) {
             pick().crash();
         } else if (faults && random.nextInt(40) == 0) {

@@ -286,6 +286,7 @@ final class MoveSimulation {
                 .toList();
         unless(delivered.stream().filter(confirmed::contains).toList().equals(expected),
                 "expected %s, but delivered %s", expected, delivered);
+        shards.forEach(each -> each.broker.awaitEmptyAccounts());
     }
 
     private long take() {

@@ -1,0 +1,73 @@
+package io.sluicemq.simulation.drain;
+
+import static io.sluicemq.simulation.InvariantViolationError.unless;
+
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+
+/** The copies that the workers must still process, so that a broker cannot drain by discarding messages. */
+final class DrainLedger {
+
+    private record Copy(String queue, long id) {}
+
+    private final Map<String, Set<Long>> expected = new HashMap<>();
+    private final Set<Long> durable = new HashSet<>();
+    private final Set<Copy> processed = new HashSet<>();
+    private final Set<Copy> retried = new HashSet<>();
+    private final Map<Long, Runnable> requests = new HashMap<>();
+    private long ids;
+    private long progress;
+    private boolean crashed;
+
+    long nextId() {
+        return ++ids;
+    }
+
+    long progress() {
+        return progress;
+    }
+
+    /** Records that the broker has confirmed a message, or will receive one that has no confirm. */
+    void expect(long id, List<String> queues, boolean survivesCrash) {
+        for (String queue : queues) {
+            if (!processed.contains(new Copy(queue, id))) {
+                expected.computeIfAbsent(queue, _ -> new HashSet<>()).add(id);
+            }
+        }
+        if (survivesCrash) {
+            durable.add(id);
+        }
+    }
+
+    int expectedIn(String queue) {
+        return expected.getOrDefault(queue, Set.of()).size();
+    }
+
+    /** Returns true once for each copy. */
+    boolean startRetry(String queue, long id) {
+        progress++;
+        return retried.add(new Copy(queue, id));
+    }
+
+    void awaitReply(long request, Runnable onReply) {
+        requests.put(request, onReply);
+    }
+
+    void onProcessed(String queue, DrainJob job) {
+        progress++;
+        unless(processed.add(new Copy(queue, job.id())) || crashed, "%s was delivered twice from %s", job, queue);
+        expected.computeIfAbsent(queue, _ -> new HashSet<>()).remove(job.id());
+        if (job.isReply() && requests.remove(job.request()) instanceof Runnable onReply) {
+            onReply.run();
+        }
+    }
+
+    void onCrash() {
+        crashed = true;
+        expected.values().forEach(each -> each.retainAll(durable));
+        requests.clear();
+    }
+}
