@@ -110,6 +110,10 @@ final class DrainPlanGenerator {
                     new Workers(workers.identity(), 1, 0, false, 1), null));
         }
         Retry retry = pick(retries);
+        if (fansOut && retry != Retry.NONE) {
+            // A known limitation: the dead letter of a shared job is a further copy, for which a full disk has no loan.
+            retry = Retry.REDELIVERY;
+        }
         // At most once, a full queue may discard the dead letter.
         stages.add(new Stage(queue, broker, filled, presence,
                 limit == Limit.LENGTH && retry == Retry.DEAD_LETTER ? Retry.DEAD_LETTER_AT_LEAST_ONCE : retry, workers,

@@ -50,6 +50,14 @@ class DrainSimulationTest {
     }
 
     @Test
+    void shouldDrainSubscribersWhoseSharedJobsReturnThroughRetryQueues() {
+        Tenant subscribers = fills(SHOP, 100, stage("first", true, Presence.AWAY, Retry.DEAD_LETTER, null),
+                stage("second", true, Presence.AWAY, Retry.DEAD_LETTER, null));
+        DrainPlan plan = new DrainPlan(1, 2, 4 << 20, false, true, List.of(subscribers));
+        assertThat(DrainSimulation.run(1, _ -> plan, new TreeMap<>())).isNull();
+    }
+
+    @Test
     void shouldServeAFinitePrefetchBesideUnlimitedOnes() {
         assertDrains(1, smallJobs("hoarded", 2500, Presence.HUNG, new Workers(SHOP, 10, 0, false, 1)),
                 smallJobs("batched", 100, Presence.AWAY, new Workers(SHOP, 1, 60, false, 50)));

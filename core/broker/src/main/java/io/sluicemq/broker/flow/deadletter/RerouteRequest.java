@@ -2,6 +2,7 @@ package io.sluicemq.broker.flow.deadletter;
 
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.admin.Counter;
+import io.sluicemq.api.message.DeadLetterEvent;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.message.RemovalReason;
 import io.sluicemq.api.producer.BlockedReason;
@@ -68,6 +69,9 @@ final class RerouteRequest extends MessageAdmissionRequest {
     private final QueueOptions options;
     private final boolean persistent;
     private final boolean journaled;
+
+    /** Whether it takes a rejected message from the disk into memory. */
+    private final boolean loadsRejected;
     private final int memoryBytes;
 
     /** Null once the message has returned to its source. */
@@ -108,6 +112,8 @@ final class RerouteRequest extends MessageAdmissionRequest {
         this.options = queue.options();
         this.persistent = reroute.copy().durable() || all.persistsAll();
         this.journaled = all.isJournaled(persistent);
+        this.loadsRejected = !journaled && reroute.source().portion() > 0
+                && reroute.source().reason() == DeadLetterEvent.Reason.REJECTED;
         this.memoryBytes = reroute.copy().memoryBytes();
         this.source = reroute.source();
         this.due = due;
@@ -199,10 +205,14 @@ final class RerouteRequest extends MessageAdmissionRequest {
                 && !context.memory.holders().stopsCycles();
     }
 
-    /** A cycle of moves does not multiply its messages, so memory never stops it. */
+    /**
+     * A cycle of moves does not multiply its messages, so memory never stops it. But it can load transient messages faster
+     * than its targets page them out, so it then advances only where the messages return to their consumers.
+     */
     private boolean isAtCeiling(Queue target, Cause cause) {
         return (cause == Cause.DISK && target.disk().isUserLimited())
-                || (!growth().isMove() && target.alarm().blocksProducers() && context.memory.holders().stopsCycles());
+                || ((!growth().isMove() || loadsRejected) && target.alarm().blocksProducers()
+                        && context.memory.holders().stopsCycles());
     }
 
     @Override

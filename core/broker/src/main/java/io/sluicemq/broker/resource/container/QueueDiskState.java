@@ -85,7 +85,7 @@ public final class QueueDiskState {
     /** Returns whether a message that has had to wait may pass now. */
     public boolean onEmpty() {
         boolean stored = set(PERSISTENT, false);
-        return (set(TRANSIENT, false) || stored) && isLimited();
+        return (set(TRANSIENT, false) || stored) && blocks(true);
     }
 
     public boolean storesPersistent() {
