@@ -13,4 +13,9 @@ public interface UnroutableHandler {
 
     /** Returns whether the publish is confirmed. Otherwise it is rejected. The message is valid only during the call. */
     boolean onUnroutable(Message message);
+
+    /** Runs the task once the client can be told of a further message, and never if its connection closes first. */
+    default void whenReady(Runnable task) {
+        task.run();
+    }
 }

@@ -75,6 +75,11 @@ final class WaitingRouteFinder implements NewRoute.Finder {
             callback.onFailure(new BrokerError.Unavailable(reason));
             return;
         }
+        if (hasLostAddress(copy, terms, found) && !Arrays.stream(before).allMatch(each -> each.queue().isRemoved())) {
+            callback.onFailure(new BrokerError.Unavailable(
+                    "'" + copy.address() + "' ceased to exist while the message was blocked"));
+            return;
+        }
         RoutingResult candidates = found instanceof RoutingResult route ? route : RoutingResult.EMPTY;
         Runnable complete = () -> {
             RoutingResult route = shared(candidates.forMessage(properties, session.clientId()));
@@ -96,6 +101,13 @@ final class WaitingRouteFinder implements NewRoute.Finder {
         } else {
             complete.run();
         }
+    }
+
+    /** A new message would be refused or could create its queue, so this one must not be confirmed without a notice. */
+    private boolean hasLostAddress(Message message, RouteTerms terms, PublishResult found) {
+        boolean missing = found instanceof PublishRefusal || (found.isUnroutable() && message.exchange().isEmpty()
+                && !host.table().hasDefaultRoute(message.routingKey()));
+        return missing && terms.unroutable() == UnroutableHandler.CONFIRM && !session.producers().isReply(message);
     }
 
     private RoutingResult shared(RoutingResult route) {

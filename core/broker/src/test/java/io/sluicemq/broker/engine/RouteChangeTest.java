@@ -12,6 +12,7 @@ import io.sluicemq.api.auth.VirtualHostPermissions;
 import io.sluicemq.api.consumer.Delivery;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.producer.ProducerCredits;
+import io.sluicemq.api.producer.UnroutableHandler;
 import io.sluicemq.api.session.BrokerSession.Transaction;
 import io.sluicemq.api.topology.TopologyOperations.BindingSpec;
 import io.sluicemq.api.topology.TopologyOperations.ExchangeSpec;
@@ -238,6 +239,65 @@ class RouteChangeTest {
         assertThat(returned).hasSize(1);
         assertThat(confirm.done).isTrue();
         assertThat(confirm.error == null).isEqualTo(confirmed);
+        assertNothingIsLeft();
+    }
+
+    @Test
+    void shouldReturnSpooledPublishesOnlyAsFastAsTheClientReads() {
+        List<Message> returned = new ArrayList<>();
+        List<Runnable> unread = new ArrayList<>();
+        producer.unroutableHandler(new UnroutableHandler() {
+            @Override
+            public boolean onUnroutable(Message message) {
+                return returned.add(message);
+            }
+
+            @Override
+            public void whenReady(Runnable task) {
+                unread.add(task);
+            }
+        });
+        unbind("live");
+        List<RecordingCallback<Void>> confirms =
+                IntStream.range(0, 120).mapToObj(i -> sendBlocked(i + " ".repeat(20_000))).toList();
+        assertThat(client.producers().flow().spool().journalBytes()).isPositive();
+
+        unbind("full");
+
+        for (int count = 1; count <= confirms.size(); count++) {
+            assertThat(returned.size()).isEqualTo(count);
+            client.does(unread.removeFirst());
+        }
+        confirms.forEach(RecordingCallback::result);
+        assertNothingIsLeft();
+    }
+
+    @Test
+    void shouldRejectAPublishWhoseExchangeIsDeleted() {
+        operator.<Void>asks(reply -> operator.client.topology()
+                .declareExchange(new ExchangeSpec("x", "direct", true, false, false, Map.of()), reply)).result();
+        bind("x", "full", "k");
+        RecordingCallback<Void> confirm = send(persistent("x", "k", "1"));
+
+        operator.<Void>asks(reply -> operator.client.topology().deleteExchange("x", false, reply)).result();
+
+        assertThat(confirm.error()).isInstanceOf(BrokerError.Unavailable.class);
+        assertNothingIsLeft();
+    }
+
+    @Test
+    void shouldRejectAPublishToAQueueNameThatOnlyARemovedDivertHasServed() {
+        Divert divert = new Divert("d", "/", WildcardPattern.of("alias"), Divert.Side.QUEUE, null, true,
+                List.of(new Divert.Target("full", Divert.Side.QUEUE, null)));
+        var _ = broker.engine.addressSettings(LIMITS.withRouting(new RoutingRules(List.of(divert), List.of())));
+        broker.settle();
+        RecordingCallback<Void> confirm = send(persistent("", "alias", "1"));
+        assertThat(confirm.done).isFalse();
+
+        var _ = broker.engine.addressSettings(LIMITS);
+        broker.settle();
+
+        assertThat(confirm.error()).isInstanceOf(BrokerError.Unavailable.class);
         assertNothingIsLeft();
     }
 

@@ -48,7 +48,7 @@ final class ChannelPublishHandler implements BodyAssembler.Listener {
     private @Nullable PublishMetadata metadata;
     private final BodyAssembler body;
     private final ChannelProducer producer;
-    private final UnroutableHandler returnsMandatory = this::returnBlocked;
+    private final UnroutableHandler returnsMandatory = new MandatoryReturns();
     private @Nullable PublisherConfirmTracker confirms;
     private final Runnable flushConfirms = this::flushConfirms;
 
@@ -298,11 +298,25 @@ final class ChannelPublishHandler implements BodyAssembler.Listener {
         }
     }
 
-    private boolean returnBlocked(Message message) {
-        if (channel.sendsConfirms()) {
-            writeReturn(message);
+    /** Returns the mandatory messages that lose their last queue while they are blocked. */
+    private final class MandatoryReturns implements UnroutableHandler {
+
+        @Override
+        public boolean onUnroutable(Message message) {
+            if (channel.sendsConfirms()) {
+                writeReturn(message);
+            }
+            return confirms == null || !connection.peer().qpidJms();
         }
-        return confirms == null || !connection.peer().qpidJms();
+
+        @Override
+        public void whenReady(Runnable task) {
+            if (connection.output().isWritable()) {
+                task.run();
+            } else {
+                connection.output().whenWritable(task);
+            }
+        }
     }
 
     /** Returns an unroutable mandatory message to the client (spec, basic.return). */

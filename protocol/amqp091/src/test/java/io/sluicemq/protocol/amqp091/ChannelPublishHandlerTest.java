@@ -528,6 +528,20 @@ class ChannelPublishHandlerTest {
         assertThat(peer.wire.paused).isFalse();
     }
 
+    @Test
+    void shouldReturnNoFurtherBlockedPublishWhileUnwritable() {
+        peer.send(Amqp091TestPeer.message(1, "ex", "key", true, BasicProperties.EMPTY.bytes(), "body"));
+        CompletableFuture<Void> ready = new CompletableFuture<>();
+        peer.wire.writable = false;
+
+        loop.run(() -> broker.producer.unroutableHandler().whenReady(() -> ready.complete(null)));
+        assertThat(ready).isNotDone();
+
+        peer.wire.writable = true;
+        loop.run(peer.session::writabilityChanged);
+        assertThat(ready).isDone();
+    }
+
     private void raiseAlarm() {
         broker.full.put("q", new BlockedReason("", "/", "memory", UncooperativeProducerAction.PAUSE));
         loop.run(() -> broker.permit.onAlarmChanged("memory"));

@@ -142,7 +142,12 @@ final class PublishRequest extends MessageAdmissionRequest implements PublishDef
                 if (isWaiting()) {
                     follow(found, content);
                 }
-                done.run();
+                if (found.route().size() == 0) {
+                    // The spool can hold far more than the client's output buffer.
+                    found.terms().unroutable().whenReady(done);
+                } else {
+                    done.run();
+                }
             }, error -> {
                 admission().reject(this, error);
                 done.run();
