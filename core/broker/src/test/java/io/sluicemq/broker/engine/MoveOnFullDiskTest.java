@@ -111,6 +111,26 @@ class MoveOnFullDiskTest {
     }
 
     @Test
+    void shouldDeleteATemporarySubscriptionThatKeepsMovingMessagesIntoAFullQueue() {
+        worker.declaresDurable("dead", Map.of());
+        worker.declares("subscription", Map.of("x-expires", Integer.MAX_VALUE, "x-message-ttl", 0,
+                "x-dead-letter-exchange", "", "x-dead-letter-routing-key", "dead"));
+        worker.binds("amq.fanout", "subscription");
+        TestClient producer = broker.connect(1);
+
+        for (int i = 0; i < 1200; i++) {
+            producer.publishes(persistent("amq.fanout", "", BODY));
+            broker.advanceMillis(2);
+            for (int wait = 0; wait < 100 && producer.lowCalls > producer.recoveredCalls; wait++) {
+                broker.advanceMillis(100);
+            }
+            assertThat(producer.recoveredCalls).isEqualTo(producer.lowCalls);
+        }
+
+        assertThat(broker.queues()).noneMatch(queue -> queue.name().equals("subscription"));
+    }
+
+    @Test
     void shouldLetAnOperatorMoveButNotCopyMessagesIntoAQueueAtItsShare() {
         List.of("dead", "work").forEach(queue -> worker.declaresDurable(queue, Map.of()));
         IntStream.range(0, 20).forEach(_ -> worker.publishes(persistent("", "dead", BODY)));

@@ -276,6 +276,15 @@ public final class LoopDiskTracker {
     private boolean markByMovedBacklog(MessageContainer queue) {
         QueueDiskState disk = queue.disk();
         long movedBytes = disk.sampleMovedBytes();
+        if (disk.endsAtShare()) {
+            // A temporary subscription must not block its topic, and a few rejected messages must not end it.
+            boolean exceeds = movedBytes > shares.freeBytes() / MOVED_DIVISOR;
+            if (exceeds) {
+                disk.holdsBacklog(true);
+                queue.onShareReached();
+            }
+            return disk.limitByMovedBacklog(exceeds);
+        }
         return disk.limitByMovedBacklog(movedBytes > 0 && !disk.isLimited()
                 && (shares.limits(queue.holder(), storedBytes(queue) + movedBytes, disk.blockedBy() != null)
                         // The shares do not limit a user that stores nothing itself.
