@@ -30,6 +30,7 @@ final class DiskShares {
     private static final int WORKING_SET_DIVISOR = 16;
 
     private static final int RECLAIM_DIVISOR = 8;
+    private static final int UNCERTAIN_FREE_DIVISOR = 512;
     private static final int RESUME_DIVISOR = 16;
     private static final long MAX_RESUME_BYTES = 64L << 20;
 
@@ -97,7 +98,11 @@ final class DiskShares {
         long max = sample.users.values().stream().mapToLong(Range::sum).sum();
         this.capacityBytes = capacityBytes;
         this.writableBytes = writableBytes;
-        this.usedBytes = Math.clamp(max, measured.minBytes(), measured.maxBytes());
+        // With shared records, the upper bound includes space that awaits compaction. It alone must not stop small holders.
+        long maxBytes = Math.clamp(capacityBytes - capacityBytes / UNCERTAIN_FREE_DIVISOR, measured.minBytes(),
+                measured.maxBytes());
+        this.usedBytes = Math.clamp(max, measured.minBytes(),
+                measured.minBytes() < capacityBytes / 2 ? maxBytes : measured.maxBytes());
         this.overheadFactor = Math.clamp((double) usedBytes / Math.max(1, max), 1, MAX_OVERHEAD_FACTOR);
         this.connectionBytes = sample.connectionBytes;
         this.connections = sample.connections;
