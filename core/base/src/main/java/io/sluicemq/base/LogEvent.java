@@ -157,7 +157,7 @@ public enum LogEvent {
     CONSUMER_CANCELLED(4004, Level.INFO,
             "A slow AMQP 0-9-1 consumer was cancelled. Its channel stays open.", "See the preceding `SMQ4001`."),
     OUTPUT_STALLED(4005, Level.WARN,
-            "A connection was closed because it did not read its large deliveries while other clients"
+            "A connection was closed because it did not read its deliveries while other clients"
                     + " waited for their memory.",
             "Lower the consumer's prefetch, or raise `limits.message-memory`."),
     SUBSCRIPTION_ENDED(4010, Level.WARN,

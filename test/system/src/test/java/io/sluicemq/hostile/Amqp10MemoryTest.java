@@ -309,6 +309,7 @@ class Amqp10MemoryTest {
         }
         assertThat(TrafficProbe.awaitStall(broker, "bytesOut", MIB)).contains("connections=21,");
         assertMemoryBounded();
+        Bystander.assertProceeds(broker.port());
     }
 
     /** The client sends echoes, begins and attaches without reading the responses. */

@@ -114,7 +114,7 @@ public enum Counter {
     SUBSCRIPTIONS_NEAR_SHARE("sluicemq_subscriptions_near_share",
             "Bound queues that have used half of the share at which they block their producers."),
     STALLED_CONNECTIONS_CLOSED("sluicemq_stalled_connections_closed_total",
-            "Connections closed because they did not read their large deliveries."),
+            "Connections closed because they did not read their deliveries."),
 
     // ---- memory
 

@@ -74,6 +74,7 @@ public final class QueueConsumerOperations {
                     () -> queue.dispatcher().reoffer(consumer)));
         }
         queue.store().onConsumerAdded(consumer);
+        queue.dispatcher().onConsumerAdded(consumer);
         queue.consumers().add(consumer);
         queue.slowConsumers().onConsumerAdded(consumer);
         count(consumer, 1);

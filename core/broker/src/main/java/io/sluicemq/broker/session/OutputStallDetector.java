@@ -8,7 +8,7 @@ import java.util.concurrent.TimeUnit;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** Closes a connection that does not read its large deliveries while other clients wait for their memory. */
+/** Closes a connection that does not read its deliveries while other clients wait for their memory. */
 @LoopOwned
 final class OutputStallDetector {
 

@@ -256,7 +256,7 @@ class UnackedPagingTest {
         // More than 4 MiB in total. On low memory, each window takes one message.
         int stalled = 300;
         for (int i = 0; i < stalled; i++) {
-            bystander.consumes(new ConsumerSpec("q", "stalled", false, false, false, 0, false, 0, Map.of()));
+            broker.connect(0).consumes(new ConsumerSpec("q", "stalled", false, false, false, 0, false, 0, Map.of()));
         }
 
         hold("q");

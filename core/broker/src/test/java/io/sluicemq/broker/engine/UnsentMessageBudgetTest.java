@@ -12,6 +12,7 @@ import io.sluicemq.broker.engine.TestBroker.TestConsumer;
 import io.sluicemq.testkit.ExceedsLimit;
 import java.util.List;
 import java.util.Map;
+import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
@@ -72,6 +73,52 @@ class UnsentMessageBudgetTest {
 
         all.getFirst().client.closes();
         assertThat(all.get(2).deliveries).hasSize(1);
+    }
+
+    private void fillWithSmallMessages() {
+        broker = JournaledTestBroker.open(new JournaledTestBroker.Setup(2).withMemory(8 * BUDGET));
+        client = broker.connect(1);
+        client.declaresDurable("q", Map.of());
+        for (int i = 0; i < 8; i++) {
+            client.publishes(JournaledTestBroker.persistent("q", "x".repeat(50_000)));
+        }
+    }
+
+    private static TestConsumer browse(TestClient connection) {
+        return connection.consumes(new ConsumerSpec("q", "tag", true, false, false, 0, false, 0, Map.of()).browsing());
+    }
+
+    @Test
+    @ExceedsLimit("Unsent small deliveries")
+    void shouldShareOneWindowAmongTheConsumersOfAConnection() {
+        fillWithSmallMessages();
+        List<TestConsumer> all = IntStream.range(0, 200).mapToObj(_ -> browse(client)).toList();
+
+        assertThat(broker.messageBytes()).isLessThan(5 * BUDGET);
+        broker.assertBystanderProceeds();
+        assertThat(browse(broker.connect(0)).deliveries).isNotEmpty();
+
+        for (TestConsumer each : all) {
+            long unsentBytes = each.deliveries.stream().mapToLong(Delivery::windowBytes).sum();
+            each.onDelivery = (_, delivery) -> each.port.written(delivery.windowBytes());
+            client.does(() -> each.port.written(unsentBytes));
+        }
+        assertThat(all).allMatch(each -> each.deliveries.size() == 8);
+    }
+
+    @Test
+    void shouldCloseStalledConnectionsWhoseSmallDeliveriesHoldAnAlarm() {
+        fillWithSmallMessages();
+        List<TestClient> all = IntStream.range(0, 100).mapToObj(_ -> browse(broker.connect(0)).client).toList();
+        all.forEach(each -> each.mayBeClosed = true);
+
+        broker.advanceMillis(9_000);
+        assertThat(all).allMatch(each -> each.closedFor == null);
+        broker.advanceMillis(3_000);
+        assertThat(all).allMatch(each -> each.closedFor != null);
+
+        all.forEach(TestClient::closes);
+        broker.assertBystanderProceeds();
     }
 
     @Test

@@ -10,8 +10,11 @@ import io.sluicemq.base.resource.Holder;
 import io.sluicemq.broker.queue.entry.QueueConsumer;
 import io.sluicemq.broker.queue.entry.UnackedAllowance;
 import io.sluicemq.broker.queue.pending.QueueState;
+import io.sluicemq.broker.resource.memory.UnsentDeliveryMonitor.SharedWindow;
+import io.sluicemq.broker.resource.memory.UnsentMessageBudget.Receiver;
 import io.sluicemq.broker.routing.HeapSizeEstimator;
 import java.util.IdentityHashMap;
+import java.util.List;
 import java.util.Map;
 import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
@@ -44,6 +47,10 @@ final class ConsumerMemoryTracker {
     /** By connection, so that gets and resubscriptions do not evade the limit. Null until first needed. */
     private @Nullable Map<ConnectionIdentity, UnackedAllowance> allowances;
 
+    /** Null until first needed. */
+    private @Nullable Map<ConnectionIdentity, SharedWindow> windows;
+
+    private int reopenings;
     private long deletedQueueBytes;
 
     ConsumerMemoryTracker(QueueState queue, Runnable dispatch) {
@@ -69,10 +76,50 @@ final class ConsumerMemoryTracker {
                     queue.memory().holdOutput(queue.holder(), consumer.client(), message,
                             queue.store().leavesMessagesCharged(consumer)));
         }
+        updateSharedWindow(consumer);
+    }
+
+    void onAdded(QueueConsumer consumer) {
+        if (windows != null && windows.get(consumer.client()) instanceof SharedWindow window) {
+            consumer.setSharedWindowFull(window.isFull());
+        }
+    }
+
+    private void updateSharedWindow(QueueConsumer consumer) {
+        int deltaBytes = consumer.unsent().recountShared(consumer.hasEnded() ? 0 : consumer.unwrittenBytes());
+        ConnectionIdentity client = consumer.client();
+        if (deltaBytes == 0 || consumer.forwards() || consumer.isAdmin() || !(client instanceof Receiver receiver)) {
+            return;
+        }
+        if (windows == null) {
+            windows = new IdentityHashMap<>(1);
+        }
+        SharedWindow window = windows.get(client);
+        if (window == null) {
+            window = queue.memory().unsent().open(receiver, consumer.windowLimitBytes(),
+                    full -> onSharedWindowChanged(client, full));
+            windows.put(client, window);
+        }
+        if (!window.adjust(deltaBytes)) {
+            windows.remove(client);
+        }
+    }
+
+    private void onSharedWindowChanged(ConnectionIdentity client, boolean full) {
+        List<QueueConsumer> sharing = queue.consumers().all().stream().filter(each -> each.client() == client).toList();
+        sharing.forEach(each -> each.setSharedWindowFull(full));
+        if (!full && !queue.isRemoved()) {
+            reopenings++; // one delivery may fill the window again, so the consumers take turns at being first
+            for (int i = 0; i < sharing.size(); i++) {
+                queue.consumers().offer(sharing.get(Math.floorMod(reopenings + i, sharing.size())));
+            }
+            resume();
+        }
     }
 
     /** Charges the unsent bytes that neither the queue nor a hold accounts for. This may resume producers. */
     void updateInFlight(QueueConsumer consumer) {
+        updateSharedWindow(consumer);
         if (!queue.store().leavesMessagesCharged(consumer)) {
             queue.memory().adjust(
                     consumer.unsent().recharge(consumer.hasEnded() ? 0 : consumer.unwrittenBytes()));

@@ -568,6 +568,11 @@ public final class Dispatcher {
         consumerMemory.onRefusalLimit(consumer);
     }
 
+    /** Call before the consumer is first offered. */
+    public void onConsumerAdded(QueueConsumer consumer) {
+        consumerMemory.onAdded(consumer);
+    }
+
     public void onConsumerEnded(QueueConsumer consumer) {
         queue.store().onConsumerEnded(consumer);
         consumerMemory.onEnded(consumer);

@@ -94,6 +94,7 @@ public class QueueConsumer {
     private @Nullable HeldDeliveries held;
     /** The part of the window that is unavailable until the next write. */
     private int withheldBytes;
+    private boolean sharedWindowFull;
     private long writtenBytes;
     private ConsumerHandle.PauseReason paused = ConsumerHandle.PauseReason.NONE;
     /** Whether an operator has paused the queue. */
@@ -588,7 +589,12 @@ public class QueueConsumer {
     }
 
     public boolean isWindowOpen() {
-        return windowBytes > withheldBytes;
+        return windowBytes > withheldBytes && !sharedWindowFull;
+    }
+
+    /** Closes its window while its connection has too many unsent deliveries from the queue. */
+    public void setSharedWindowFull(boolean full) {
+        sharedWindowFull = full;
     }
 
     /** Applies {@link #LOW_MEMORY_WINDOW_BYTES} until the next write. */

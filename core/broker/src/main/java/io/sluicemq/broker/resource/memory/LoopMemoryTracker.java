@@ -31,6 +31,7 @@ public final class LoopMemoryTracker {
     private final MemoryHolderTracker holders;
     private final PageOutJob pageOuts;
     private final InputBudget input;
+    private final UnsentDeliveryMonitor unsent;
 
     /** The queues that have yet to learn that memory is no longer low. */
     private final SequencedSet<MessageContainer> recovering = new LinkedHashSet<>();
@@ -56,6 +57,7 @@ public final class LoopMemoryTracker {
         this.holders = new MemoryHolderTracker(budget, loop, queues, this::notifyQueues, this::report);
         this.pageOuts = new PageOutJob(loop);
         this.input = new InputBudget(loop, budget, counters);
+        this.unsent = new UnsentDeliveryMonitor(this);
     }
 
     public Loop loop() {
@@ -68,6 +70,10 @@ public final class LoopMemoryTracker {
 
     public MemoryBudget budget() {
         return budget;
+    }
+
+    public UnsentDeliveryMonitor unsent() {
+        return unsent;
     }
 
     public InputBudget input() {

@@ -60,6 +60,7 @@ public final class MemoryBudget {
     private static final int LOG_SECONDS = 10;
 
     private final ConcurrentCounter transactionBytes = new ConcurrentCounter();
+    private final ConcurrentCounter unsentSmallBytes = new ConcurrentCounter();
     private final ConcurrentCounter partialBodies = new ConcurrentCounter();
     private final ConcurrentCounter partialBodyBytes = new ConcurrentCounter();
     private final ConcurrentCounter chunkIndexBytes = new ConcurrentCounter();
@@ -319,6 +320,11 @@ public final class MemoryBudget {
                 here.send(memory.loop(), memory.holders()::onUsageChanged);
             }
         }
+    }
+
+    /** The sum of what each {@link UnsentDeliveryMonitor} has found in its latest check. */
+    ConcurrentCounter unsentSmallBytes() {
+        return unsentSmallBytes;
     }
 
     /** The memory of all uncommitted messages. Any loop may update it. */

@@ -19,6 +19,8 @@ public record MessageMemoryLimits(long budgetBytes) {
     private static final long MIN_UNACKED_ENTRY_BYTES = 512 << 10;
     /** Covers the return of as many messages. */
     private static final long MIN_DELIVERY_STATE_BYTES = 16 << 10;
+    /** Covers the windows of 16 consumers. */
+    private static final long MIN_UNSENT_SMALL_BYTES = 4 << 20;
     private static final long MAX_DUPLICATE_ID_CACHE_BYTES = 16 << 20;
 
     /** Returns the initial capacities. The server replaces those that have a setting of their own. */
@@ -138,6 +140,11 @@ public record MessageMemoryLimits(long budgetBytes) {
     /** The delivery counts of paged messages, and the marks of messages that are undeliverable to a consumer. */
     long deliveryStateBytes() {
         return Math.max(MIN_DELIVERY_STATE_BYTES, budgetBytes / 8);
+    }
+
+    /** The deliveries of the {@link UnsentDeliveryMonitor}. */
+    long unsentSmallBytes() {
+        return Math.max(MIN_UNSENT_SMALL_BYTES, budgetBytes / 2);
     }
 
     /** Unsent deliveries up to {@link MemoryBudget#LARGE_BYTES}. */
