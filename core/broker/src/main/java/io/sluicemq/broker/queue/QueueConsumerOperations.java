@@ -136,11 +136,13 @@ public final class QueueConsumerOperations {
         queue.dispatcher().reoffer(consumer);
     }
 
-    /** Runs a cancellation in a job. Deliveries are suspended until then, so that the consumer receives no more. */
+    /** Runs a cancellation in a job, after earlier settlements. Until then, no consumer receives a delivery. */
     public void cancelInJob(Runnable cancel) {
         queue.dispatcher().hold();
-        queue.jobs().execute(cancel);
-        queue.jobs().execute(queue.dispatcher()::release);
+        queue.jobs().execute(() -> {
+            queue.facade().afterSettlements(cancel);
+            queue.facade().afterSettlements(queue.dispatcher()::release);
+        });
     }
 
     /** Removes a consumer; its deliveries stay unsettled. */

@@ -65,8 +65,10 @@ final class ConsumerProxy implements ConsumerHandle, QueueConsumer.Owner {
         session.consumers().removeConsumer(this);
         boolean interrupted = session.isInterrupted();
         session.runOn(proxy, callback, (Queue queue, CrossLoopCallback<@Nullable Void> response) -> {
-            if (queue.options().autoDelete() && !queue.jobs().hasTimeFor(TouchedEntries.PER_OBJECT)) {
-                // The end of one client can delete thousands of queues.
+            if (queue.options().autoDelete()
+                    && (queue.journal().hasDeferredSettlements()
+                            || !queue.jobs().hasTimeFor(TouchedEntries.PER_OBJECT))) {
+                // The end of one client can delete thousands of queues, and a deleted queue dead-letters no rejection.
                 queue.consumers().cancelInJob(() -> cancel(queue, interrupted, response));
             } else {
                 cancel(queue, interrupted, response);

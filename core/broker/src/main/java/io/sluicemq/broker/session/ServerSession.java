@@ -400,10 +400,11 @@ public final class ServerSession implements BrokerSession, QueueOwner, UnsentMes
         for (QueueProxy owned : host.isStopping() ? List.<QueueProxy>of() : List.copyOf(ownedQueues)) {
             ended.addPending();
             runOn(owned, stepDone,
-                    (Queue queue, CrossLoopCallback<@Nullable Void> response) -> host.prepareRemoval(queue, () -> {
-                        queue.remove();
-                        host.<@Nullable Void>respondAfterRemoval(queue.loop(), response, null);
-                    }));
+                    (Queue queue, CrossLoopCallback<@Nullable Void> response) -> queue
+                            .afterSettlements(() -> host.prepareRemoval(queue, () -> {
+                                queue.remove();
+                                host.<@Nullable Void>respondAfterRemoval(queue.loop(), response, null);
+                            })));
         }
         for (String topic : addresses.temporaryTopics()) {
             ended.addPending();

@@ -13,6 +13,8 @@ import io.sluicemq.api.session.XaResult;
 import io.sluicemq.api.session.XaSession;
 import io.sluicemq.api.session.XaSession.EndMode;
 import io.sluicemq.api.session.XaSession.StartMode;
+import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
+import io.sluicemq.api.topology.TopologyOperations.QueueStatus;
 import io.sluicemq.base.resource.Holder;
 import io.sluicemq.broker.engine.JournaledTestBroker.Setup;
 import io.sluicemq.broker.engine.TestBroker.RecordingCallback;
@@ -109,6 +111,23 @@ class SlicedWorkTest {
         TestConsumer consumer = consume("a");
         client.<Void>asks(consumer.port::cancel).result();
         return consumer.deliveries;
+    }
+
+    @ParameterizedTest
+    @ValueSource(booleans = {true, false})
+    void shouldDeadLetterTheRejectionsThatPrecedeTheEndOfATemporaryQueue(boolean exclusive) {
+        client.<QueueStatus>asks(reply -> client.client.topology().declareQueue(new QueueSpec("temporary", false,
+                exclusive, !exclusive, Map.of("x-dead-letter-exchange", "", "x-dead-letter-routing-key", "b")), reply))
+                .result();
+        client.asks(transaction("", "temporary", texts(COUNT))::commit).result();
+        TestConsumer consumer = consume("temporary");
+
+        client.<Void>asks(reply -> {
+            consumer.deliveries.forEach(each -> each.settle(Delivery.Outcome.REJECTED));
+            client.client.close(reply);
+        }).result();
+
+        assertThat(broker.queue("b").gauges().ready()).isEqualTo(COUNT);
     }
 
     @ParameterizedTest

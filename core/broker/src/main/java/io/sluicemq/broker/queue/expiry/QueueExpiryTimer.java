@@ -76,7 +76,9 @@ public final class QueueExpiryTimer {
             return; // the completion of the branch, the end of the freeze, or the next recovery restarts the timer
         }
         boolean expires = expiresMillis() != QueueOptions.NONE;
-        if (expires && queue.kind().has(QueueKind.Rule.EXPIRY)) {
+        if (queue.journal().hasDeferredSettlements()) {
+            restart(); // a deleted queue dead-letters no rejection
+        } else if (expires && queue.kind().has(QueueKind.Rule.EXPIRY)) {
             queue.remove();
         } else if (isEmpty() && enqueuedWhenEmpty == queue.rates().enqueued() && !queue.isPaused()) {
             deletedAsUnused = !expires;
