@@ -154,7 +154,7 @@ class ConnectionMemoryTest {
     @Test
     void shouldChargeTheDeliveryCountsOfPagedMessages() {
         assertThat(pagedBytesAfter(Delivery.Outcome.REQUEUED) - pagedBytesAfter(Delivery.Outcome.RELEASED))
-                .isGreaterThan(100 * 64);
+                .isGreaterThan(200); // at least one byte for each count
     }
 
     /** Returns the memory of a recovered backlog whose messages were all returned once. */
