@@ -1,5 +1,7 @@
 package io.sluicemq.standby;
 
+import static java.util.Objects.requireNonNull;
+
 import io.sluicemq.cluster.ClusterDirectory;
 import io.sluicemq.cluster.ClusterOptions;
 import io.sluicemq.cluster.ClusterProbe;
@@ -17,8 +19,6 @@ import java.io.IOException;
 import java.io.PrintWriter;
 import java.nio.file.Path;
 import org.jspecify.annotations.Nullable;
-
-import static java.util.Objects.requireNonNull;
 
 /** Runs a data directory in its role, as {@link SiteState#start} decides. */
 public final class SiteLauncher {

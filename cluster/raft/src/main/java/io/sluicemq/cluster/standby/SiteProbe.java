@@ -1,5 +1,7 @@
 package io.sluicemq.cluster.standby;
 
+import static java.nio.charset.StandardCharsets.UTF_8;
+
 import io.sluicemq.base.option.HostPort;
 import io.sluicemq.cluster.net.NodeConnection;
 import io.sluicemq.cluster.net.NodeNetwork;
@@ -14,8 +16,6 @@ import java.util.concurrent.Executors;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
-
-import static java.nio.charset.StandardCharsets.UTF_8;
 
 /** Asks the nodes of the other site for its {@link SiteState}, and tells them that of this site. Thread-safe. */
 public final class SiteProbe implements AutoCloseable {

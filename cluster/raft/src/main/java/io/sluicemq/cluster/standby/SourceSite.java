@@ -1,5 +1,8 @@
 package io.sluicemq.cluster.standby;
 
+import static java.nio.charset.StandardCharsets.UTF_8;
+import static java.util.Objects.requireNonNull;
+
 import io.sluicemq.api.admin.StandbyView;
 import io.sluicemq.base.CountFormat;
 import io.sluicemq.base.CryptoFunctions;
@@ -19,9 +22,6 @@ import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
-
-import static java.nio.charset.StandardCharsets.UTF_8;
-import static java.util.Objects.requireNonNull;
 
 /**
  * A broker as the source of a standby: it records its runs, serves snapshots, and stores and carries out the transitions

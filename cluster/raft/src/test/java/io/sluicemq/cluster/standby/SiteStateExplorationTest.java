@@ -1,5 +1,7 @@
 package io.sluicemq.cluster.standby;
 
+import static org.assertj.core.api.Assertions.assertThat;
+
 import io.sluicemq.cluster.standby.SiteState.Role;
 import io.sluicemq.cluster.standby.SiteState.Start;
 import java.util.EnumSet;
@@ -11,8 +13,6 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
-
-import static org.assertj.core.api.Assertions.assertThat;
 
 /**
  * Explores every sequence of up to {@value #DEPTH} commands, copies, comparisons, crashes, restarts and partitions of two

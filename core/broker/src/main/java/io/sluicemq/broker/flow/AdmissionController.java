@@ -1,5 +1,7 @@
 package io.sluicemq.broker.flow;
 
+import static java.util.Objects.requireNonNull;
+
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.admin.Counter;
 import io.sluicemq.api.message.ConnectionIdentity;
@@ -38,8 +40,6 @@ import java.util.Set;
 import java.util.function.Consumer;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
-
-import static java.util.Objects.requireNonNull;
 
 /**
  * The line in which the messages of one session wait until they can be stored, or the broker's own messages of one

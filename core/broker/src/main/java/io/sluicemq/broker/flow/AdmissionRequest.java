@@ -1,5 +1,7 @@
 package io.sluicemq.broker.flow;
 
+import static java.util.Objects.requireNonNull;
+
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.admin.Counter;
 import io.sluicemq.api.message.Message;
@@ -20,8 +22,6 @@ import java.util.List;
 import java.util.Set;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
-
-import static java.util.Objects.requireNonNull;
 
 /**
  * An all-or-nothing request for capacity in a set of accounts: a publish, a dead-lettered message, a commit or a

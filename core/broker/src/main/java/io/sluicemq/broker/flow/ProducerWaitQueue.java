@@ -1,5 +1,7 @@
 package io.sluicemq.broker.flow;
 
+import static java.util.Objects.requireNonNull;
+
 import io.sluicemq.api.producer.Wait;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.base.MixedKeyMap;
@@ -20,8 +22,6 @@ import java.util.Set;
 import java.util.function.Predicate;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
-
-import static java.util.Objects.requireNonNull;
 
 /**
  * One producer's part of the line. Order is preserved per {@linkplain AdmissionRequest#orderKeys key}, not across keys:

@@ -1,5 +1,7 @@
 package io.sluicemq.broker.host;
 
+import static java.util.Objects.requireNonNull;
+
 import io.sluicemq.broker.eventloop.QueueProxy;
 import io.sluicemq.broker.routing.Binding;
 import io.sluicemq.broker.routing.Exchange;
@@ -15,8 +17,6 @@ import java.util.Map;
 import java.util.Set;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
-
-import static java.util.Objects.requireNonNull;
 
 /** Follows the bindings between exchanges, and their alternate exchanges, whatever a message's key is. */
 record ExchangeGraph(RoutingTable<QueueProxy> table) {

@@ -1,5 +1,7 @@
 package io.sluicemq.broker.host;
 
+import static java.util.Objects.requireNonNull;
+
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.BrokerError.Kind;
 import io.sluicemq.api.Callback;
@@ -47,8 +49,6 @@ import java.util.Set;
 import java.util.function.Predicate;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
-
-import static java.util.Objects.requireNonNull;
 
 /**
  * The single writer of a virtual host's exchanges, queues and bindings, owned by the host's home loop. Each change

@@ -1,5 +1,7 @@
 package io.sluicemq.broker.host;
 
+import static java.util.Objects.requireNonNull;
+
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.Completion;
 import io.sluicemq.api.auth.ResourceQuotas;
@@ -68,8 +70,6 @@ import java.util.function.Supplier;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
-
-import static java.util.Objects.requireNonNull;
 
 /**
  * A tenant with its own exchanges, queues and bindings. Any loop may read its published {@link RoutingTable};

@@ -1,5 +1,7 @@
 package io.sluicemq.broker.engine;
 
+import static org.assertj.core.api.Assertions.assertThat;
+
 import io.sluicemq.api.consumer.Delivery;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.message.MessageFilter;
@@ -17,8 +19,6 @@ import java.util.concurrent.atomic.AtomicReference;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
-
-import static org.assertj.core.api.Assertions.assertThat;
 
 /** The routing work in one iteration of a loop must stay short, however many queues hold dead letters. */
 class DeadLetterSlicingTest {

@@ -1,5 +1,7 @@
 package io.sluicemq.broker.engine;
 
+import static org.assertj.core.api.Assertions.assertThat;
+
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.link.InboundSequence;
 import io.sluicemq.broker.engine.TestBroker.TestClient;
@@ -7,8 +9,6 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import org.junit.jupiter.api.Test;
-
-import static org.assertj.core.api.Assertions.assertThat;
 
 class LinkIncarnationsTest {
 

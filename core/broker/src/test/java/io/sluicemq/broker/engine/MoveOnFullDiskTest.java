@@ -1,5 +1,9 @@
 package io.sluicemq.broker.engine;
 
+import static io.sluicemq.broker.engine.TestBroker.message;
+import static io.sluicemq.broker.engine.TestBroker.persistent;
+import static org.assertj.core.api.Assertions.assertThat;
+
 import io.sluicemq.api.admin.AdminCaller;
 import io.sluicemq.api.admin.MessageAction;
 import io.sluicemq.api.admin.MessageSelection;
@@ -16,10 +20,6 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
-
-import static io.sluicemq.broker.engine.TestBroker.message;
-import static io.sluicemq.broker.engine.TestBroker.persistent;
-import static org.assertj.core.api.Assertions.assertThat;
 
 /** A message with one target moves although the disk is at its shares, and makes no room for producers. */
 @Tag("full")

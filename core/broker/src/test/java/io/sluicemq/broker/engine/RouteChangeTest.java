@@ -1,5 +1,11 @@
 package io.sluicemq.broker.engine;
 
+import static io.sluicemq.broker.engine.TestBroker.message;
+import static io.sluicemq.broker.engine.TestBroker.persistent;
+import static io.sluicemq.broker.settings.AddressConfigKeys.ADDRESS_FULL_POLICY;
+import static io.sluicemq.broker.settings.AddressConfigKeys.MAX_SIZE_MESSAGES;
+import static org.assertj.core.api.Assertions.assertThat;
+
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.Completion;
 import io.sluicemq.api.admin.AdminCaller;
@@ -35,12 +41,6 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
-
-import static io.sluicemq.broker.engine.TestBroker.message;
-import static io.sluicemq.broker.engine.TestBroker.persistent;
-import static io.sluicemq.broker.settings.AddressConfigKeys.ADDRESS_FULL_POLICY;
-import static io.sluicemq.broker.settings.AddressConfigKeys.MAX_SIZE_MESSAGES;
-import static org.assertj.core.api.Assertions.assertThat;
 
 /** A wait ends with its reason: waiting messages follow a change of their routes, and pending ones can be purged. */
 @Tag("full")

@@ -1,5 +1,10 @@
 package io.sluicemq.broker.engine;
 
+import static io.sluicemq.broker.settings.AddressConfigKeys.ADDRESS_FULL_POLICY;
+import static io.sluicemq.broker.settings.AddressConfigKeys.MAX_SIZE_MESSAGES;
+import static java.nio.charset.StandardCharsets.UTF_8;
+import static org.assertj.core.api.Assertions.assertThat;
+
 import io.sluicemq.api.Callback;
 import io.sluicemq.api.consumer.Delivery;
 import io.sluicemq.api.consumer.Delivery.Outcome;
@@ -30,11 +35,6 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
-
-import static io.sluicemq.broker.settings.AddressConfigKeys.ADDRESS_FULL_POLICY;
-import static io.sluicemq.broker.settings.AddressConfigKeys.MAX_SIZE_MESSAGES;
-import static java.nio.charset.StandardCharsets.UTF_8;
-import static org.assertj.core.api.Assertions.assertThat;
 
 /** Dead letters that wait for the full exchange "x", whose messages are in other queues than their targets. */
 @Tag("full")

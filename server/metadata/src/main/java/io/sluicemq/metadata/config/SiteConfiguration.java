@@ -1,5 +1,7 @@
 package io.sluicemq.metadata.config;
 
+import static java.nio.charset.StandardCharsets.UTF_8;
+
 import io.sluicemq.base.CryptoFunctions;
 import io.sluicemq.base.option.ConfigEntry;
 import io.sluicemq.base.option.ConfigValues;
@@ -18,8 +20,6 @@ import java.util.regex.Pattern;
 import tools.jackson.core.JacksonException;
 import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.json.JsonMapper;
-
-import static java.nio.charset.StandardCharsets.UTF_8;
 
 /**
  * The part of a configuration that a promoted standby needs from its own file, as digests without secrets. A new

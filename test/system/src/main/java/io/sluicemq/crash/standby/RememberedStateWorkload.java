@@ -1,5 +1,8 @@
 package io.sluicemq.crash.standby;
 
+import static io.sluicemq.crash.standby.StandbyWorkload.require;
+import static java.nio.charset.StandardCharsets.UTF_8;
+
 import com.rabbitmq.client.Channel;
 import com.rabbitmq.client.Connection;
 import com.rabbitmq.client.Delivery;
@@ -17,9 +20,6 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Consumer;
 import java.util.stream.IntStream;
-
-import static io.sluicemq.crash.standby.StandbyWorkload.require;
-import static java.nio.charset.StandardCharsets.UTF_8;
 
 /**
  * The load of one round on what others remember about a site, and its oracle. Each numbered message goes to a queue that

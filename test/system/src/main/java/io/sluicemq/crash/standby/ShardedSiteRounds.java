@@ -1,5 +1,7 @@
 package io.sluicemq.crash.standby;
 
+import static io.sluicemq.crash.standby.StandbyWorkload.require;
+
 import com.rabbitmq.client.Channel;
 import com.rabbitmq.client.Connection;
 import com.rabbitmq.client.MessageProperties;
@@ -14,8 +16,6 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Random;
 import java.util.concurrent.atomic.AtomicInteger;
-
-import static io.sluicemq.crash.standby.StandbyWorkload.require;
 
 /**
  * Switches a site of two shards during or just after a move, while its standbys copy 2 MiB per second. The sites have

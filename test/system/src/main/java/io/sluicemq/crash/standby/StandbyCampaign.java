@@ -5,10 +5,13 @@ import io.sluicemq.harness.BrokerJvm;
 import io.sluicemq.harness.EmbeddedBroker;
 import io.sluicemq.harness.RealClients;
 import io.sluicemq.harness.ResourceStack;
+import io.sluicemq.standby.StandbyPromotion;
 import io.sluicemq.standby.StandbyPromotion.Consent;
 import io.sluicemq.testkit.FileTrees;
 import io.sluicemq.testkit.TcpProxy;
 import java.io.IOException;
+import java.io.PrintWriter;
+import java.io.StringWriter;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -23,10 +26,6 @@ import java.util.regex.Pattern;
 import picocli.CommandLine;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
-
-import io.sluicemq.standby.StandbyPromotion;
-import java.io.PrintWriter;
-import java.io.StringWriter;
 
 /**
  * Kills or fences the source site under load, promotes its standby, and checks the copy with {@link StandbyWorkload}.

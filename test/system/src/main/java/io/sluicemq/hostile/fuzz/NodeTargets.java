@@ -1,5 +1,12 @@
 package io.sluicemq.hostile.fuzz;
 
+import static io.sluicemq.hostile.fuzz.PrivateMember.constructor;
+import static io.sluicemq.hostile.fuzz.PrivateMember.method;
+import static io.sluicemq.hostile.fuzz.PrivateMember.target;
+import static io.sluicemq.hostile.fuzz.PrivateMember.type;
+import static io.sluicemq.protocol.amqp091.codec.RawFrames.join;
+import static java.nio.charset.StandardCharsets.US_ASCII;
+
 import io.netty.buffer.ByteBuf;
 import io.netty.buffer.ByteBufUtil;
 import io.netty.buffer.Unpooled;
@@ -43,13 +50,6 @@ import java.util.List;
 import java.util.Set;
 import java.util.UUID;
 import javax.security.auth.x500.X500Principal;
-
-import static io.sluicemq.hostile.fuzz.PrivateMember.constructor;
-import static io.sluicemq.hostile.fuzz.PrivateMember.method;
-import static io.sluicemq.hostile.fuzz.PrivateMember.target;
-import static io.sluicemq.hostile.fuzz.PrivateMember.type;
-import static io.sluicemq.protocol.amqp091.codec.RawFrames.join;
-import static java.nio.charset.StandardCharsets.US_ASCII;
 
 /** The input from other shards, cluster nodes and standbys. */
 final class NodeTargets {

@@ -1,5 +1,7 @@
 package io.sluicemq.broker.flow.deadletter;
 
+import static java.util.Objects.requireNonNull;
+
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.message.MessageProperties;
 import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
@@ -34,8 +36,6 @@ import java.util.function.IntConsumer;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
-
-import static java.util.Objects.requireNonNull;
 
 /** Finds the targets of a {@link Reroute}, and holds the messages that must not be dropped while they have none. */
 @LoopOwned

@@ -1,5 +1,7 @@
 package io.sluicemq.broker.flow.deadletter;
 
+import static java.util.Objects.requireNonNull;
+
 import io.sluicemq.api.admin.Counter;
 import io.sluicemq.api.message.DeadLetterEvent;
 import io.sluicemq.api.message.Message;
@@ -14,8 +16,6 @@ import io.sluicemq.broker.settings.QueueSettings;
 import io.sluicemq.broker.settings.options.QueueOptions;
 import java.util.List;
 import java.util.function.BiPredicate;
-
-import static java.util.Objects.requireNonNull;
 
 /**
  * Routes a failed message through the dead-letter exchange of its queue.

@@ -1,5 +1,7 @@
 package io.sluicemq.broker.flow.deadletter;
 
+import static java.util.Objects.requireNonNull;
+
 import io.sluicemq.api.message.ArrivalAddresses;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.message.MessageProperties;
@@ -20,8 +22,6 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;
-
-import static java.util.Objects.requireNonNull;
 
 /**
  * Prepares the messages that leave the queues of a {@link DelayedExchange}. Those queues are all on one loop.

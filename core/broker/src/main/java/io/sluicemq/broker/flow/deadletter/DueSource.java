@@ -1,5 +1,7 @@
 package io.sluicemq.broker.flow.deadletter;
 
+import static java.util.Objects.requireNonNull;
+
 import io.sluicemq.api.topology.QueueKind;
 import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
 import io.sluicemq.broker.eventloop.QueueProxy;
@@ -7,8 +9,6 @@ import io.sluicemq.broker.queue.Queue;
 import io.sluicemq.broker.resource.capacity.CapacityAccount;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
-
-import static java.util.Objects.requireNonNull;
 
 /**
  * Passes on a message that has left a delay queue or an overdue queue. It enters an overdue queue instead of a full

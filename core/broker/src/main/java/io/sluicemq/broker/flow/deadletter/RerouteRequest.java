@@ -1,5 +1,8 @@
 package io.sluicemq.broker.flow.deadletter;
 
+import static io.sluicemq.broker.resource.container.DeadLetterWait.MAX_EXCESS;
+import static java.util.Objects.requireNonNull;
+
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.admin.Counter;
 import io.sluicemq.api.message.DeadLetterEvent;
@@ -35,9 +38,6 @@ import io.sluicemq.broker.settings.options.QueueOptions;
 import java.util.Arrays;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
-
-import static io.sluicemq.broker.resource.container.DeadLetterWait.MAX_EXCESS;
-import static java.util.Objects.requireNonNull;
 
 /**
  * A dead letter, a deferred message or a due message, from its submission for admission until its targets have it: a

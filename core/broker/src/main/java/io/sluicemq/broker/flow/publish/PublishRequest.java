@@ -1,5 +1,7 @@
 package io.sluicemq.broker.flow.publish;
 
+import static java.util.Objects.requireNonNull;
+
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.Callback;
 import io.sluicemq.api.Completion;
@@ -31,8 +33,6 @@ import java.util.List;
 import java.util.Map;
 import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
-
-import static java.util.Objects.requireNonNull;
 
 /**
  * A publish that cannot be stored at once. It is the same object, at the same place in the line, whether its content is

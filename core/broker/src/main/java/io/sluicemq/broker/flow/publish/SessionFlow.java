@@ -1,5 +1,7 @@
 package io.sluicemq.broker.flow.publish;
 
+import static java.util.Objects.requireNonNull;
+
 import io.sluicemq.api.message.BodyStore;
 import io.sluicemq.api.message.ConnectionIdentity;
 import io.sluicemq.api.message.Message;
@@ -35,8 +37,6 @@ import java.util.concurrent.TimeUnit;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
-
-import static java.util.Objects.requireNonNull;
 
 /** The flow control of one session: its line, its alarms, its permit, and its accounts of input and disk space. */
 @LoopOwned

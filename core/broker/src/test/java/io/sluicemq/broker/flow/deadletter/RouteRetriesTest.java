@@ -1,12 +1,12 @@
 package io.sluicemq.broker.flow.deadletter;
 
+import static org.assertj.core.api.Assertions.assertThat;
+
 import io.sluicemq.base.resource.Holder;
 import io.sluicemq.testkit.ManualLoop;
 import java.util.ArrayList;
 import java.util.List;
 import org.junit.jupiter.api.Test;
-
-import static org.assertj.core.api.Assertions.assertThat;
 
 class RouteRetriesTest {
 
