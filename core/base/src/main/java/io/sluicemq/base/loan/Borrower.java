@@ -19,6 +19,7 @@ public final class Borrower {
 
     private final WorkerReserve reserve;
     private final ApplicationCredit application;
+    private final @Nullable Object producer;
     private final Runnable onAvailable;
     private final Debt disk;
     private final Debt memory;
@@ -39,9 +40,10 @@ public final class Borrower {
 
     private boolean closed;
 
-    Borrower(WorkerReserve reserve, ApplicationCredit application, Runnable onAvailable) {
+    Borrower(WorkerReserve reserve, ApplicationCredit application, @Nullable Object producer, Runnable onAvailable) {
         this.reserve = reserve;
         this.application = application;
+        this.producer = producer;
         this.onAvailable = onAvailable;
         this.disk = new Debt(reserve.of(Medium.DISK), application.holder());
         this.memory = new Debt(reserve.of(Medium.MEMORY), application.holder());
@@ -50,7 +52,7 @@ public final class Borrower {
     /** The likeliest workers come first. A producer that is none soon owes the most. */
     static Comparator<Borrower> repaymentOrder(Medium medium) {
         return Comparator.<Borrower, Boolean>comparing(each -> !each.consumes)
-                .thenComparing(each -> each.exceededCredit).thenComparing(each -> !each.hasTurn())
+                .thenComparing(each -> each.exceededCredit).thenComparing(each -> !each.producerHasTurn())
                 .thenComparingLong(each -> each.debt(medium).bytes());
     }
 
@@ -181,7 +183,7 @@ public final class Borrower {
                 return new Offer(loan, false);
             }
         }
-        boolean mayTakeTurn = application.user().turn() == null && !exceededTurn
+        boolean mayTakeTurn = (application.user().turn() == null || producerHasTurn()) && !exceededTurn
                 && (consumes || (application.hasStalled() && !exceededCredit));
         for (Loan loan : request.options()) {
             if ((hasTurn() || mayTakeTurn) && debt(loan.medium()).fitsExclusive(loan.bytes())) {
@@ -249,6 +251,12 @@ public final class Borrower {
 
     boolean hasTurn() {
         return application.user().turn() == this;
+    }
+
+    /** A job may send to several queues, so the turn follows its producer from one to the next. */
+    private boolean producerHasTurn() {
+        return hasTurn() || (producer != null && application.user().turn() instanceof Borrower holder
+                && producer.equals(holder.producer));
     }
 
     private void endTurn() {

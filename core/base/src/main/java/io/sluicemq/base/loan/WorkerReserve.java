@@ -15,6 +15,7 @@ import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Lends disk space and memory to applications whose consumers must send before they can free any (decision 0680).
@@ -99,8 +100,11 @@ public final class WorkerReserve {
         }
     }
 
-    /** @param onAvailable runs on the home loop, and should only schedule a task */
-    public synchronized Borrower open(WorkerActivity activity, Runnable onAvailable) {
+    /**
+     * @param producer identifies the borrowers of one producer; null if several producers may share this one
+     * @param onAvailable runs on the home loop, and should only schedule a task
+     */
+    public synchronized Borrower open(WorkerActivity activity, @Nullable Object producer, Runnable onAvailable) {
         Host host = hosts.computeIfAbsent(hostOf(activity), name -> {
             Host created = new Host();
             created.baselineBytes = limitedBytes.getOrDefault(name, 0L);
@@ -110,7 +114,7 @@ public final class WorkerReserve {
                 name -> new UserDebts(this, name));
         ApplicationCredit credit =
                 host.applications.computeIfAbsent(activity, _ -> new ApplicationCredit(this, activity, user));
-        Borrower borrower = new Borrower(this, credit, onAvailable);
+        Borrower borrower = new Borrower(this, credit, producer, onAvailable);
         credit.borrowers().add(borrower);
         borrowers++;
         activity.setListener(requestReview);

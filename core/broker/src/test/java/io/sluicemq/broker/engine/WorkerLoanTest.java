@@ -279,15 +279,19 @@ class WorkerLoanTest {
         }
     }
 
-    @Test
+    @ParameterizedTest
+    @ValueSource(strings = {"jobs", "results"})
     @Tag("full")
-    void shouldCompleteJobsWhoseFirstSendsHaveExhaustedTheCommonHalf() {
+    void shouldCompleteJobsWhoseFirstSendsHaveExhaustedTheCommonHalf(String secondTarget) {
         fill("jobs");
+        if (!secondTarget.equals("jobs")) {
+            fill(secondTarget);
+        }
         List<RecordingCallback<Void>> confirms = new ArrayList<>();
         List<Sender> workers = IntStream.range(0, 40).mapToObj(i -> new Sender(broker.connect(i % 2))).toList();
         List<Delivery> jobs = workers.stream().map(each -> each.client.gets("jobs")).toList();
         workers.forEach(each -> each.start(job("jobs", 3_800)));
-        workers.forEach(each -> confirms.add(each.start(job("jobs", 3_800))));
+        workers.forEach(each -> confirms.add(each.start(job(secondTarget, 3_800))));
 
         List<Integer> open = new ArrayList<>(IntStream.range(0, workers.size()).boxed().toList());
         while (!open.isEmpty()) {

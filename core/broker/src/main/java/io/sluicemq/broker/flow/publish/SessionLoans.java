@@ -285,7 +285,8 @@ public final class SessionLoans implements ConnectionDiskState.Lender {
         if (accounts.size() >= MAX_BORROWERS && key.queueId >= 0 && !closeIdleAccount()) {
             return accountOf(OVERFLOW);
         }
-        Account account = new Account(reserve.open(activity(), () -> storage.loop().execute(() -> onAvailable(key))));
+        Account account = new Account(
+                reserve.open(activity(), key.producer, () -> storage.loop().execute(() -> onAvailable(key))));
         if (consumes) {
             account.borrower.markConsuming();
         }
