@@ -373,7 +373,9 @@ final class EngineRuntime {
             awaitOrLog(CONNECTION_CLOSE_TIMEOUT, guard(handover.announceStop()), LogEvent.SHARD_UNAVAILABLE,
                     "A shard did not acknowledge the stop, and may count the deliveries to relayed clients as failed");
         }
-        engine().beginStop();
+        if (engine != null) { // null after a failed start, whose cause must not be hidden
+            engine.beginStop();
+        }
     }
 
     /** Closes the links, aborting them after the timeout, and waits for them and for the clients to be closed. */
