@@ -61,7 +61,7 @@ class ClientRelayIT {
 
     @BeforeEach
     void listen() throws Exception {
-        follower = TcpListener.open(loops, List.of(relay), ListenerOptions.of(HOST, 0));
+        follower = TcpListener.open(loops, List.of(relay), withLongHandshakeTimeout());
     }
 
     @AfterEach
@@ -311,7 +311,7 @@ class ClientRelayIT {
         SocketAccount login = budget.admitOrWait(HOST, false, false, () -> {});
         try (var busy = new NettyLoopGroup(1, SocketIoBackend.preferred(), failures, Duration.ZERO, budget)) {
             CompletableFuture<Void> served = new CompletableFuture<>();
-            TcpListener leader = TcpListener.bind(busy, ListenerOptions.of(HOST, 0));
+            TcpListener leader = TcpListener.bind(busy, withLongHandshakeTimeout());
             leader.route(leader.newService(busy, List.of(new StubProtocol("ECHO", wire -> {
                 served.complete(null);
                 return StubProtocol.echo().open(wire);
@@ -329,6 +329,11 @@ class ClientRelayIT {
                 assertThat(served).as("served by the leader, not refused").isDone();
             }
         }
+    }
+
+    private static ListenerOptions withLongHandshakeTimeout() {
+        ListenerOptions options = ListenerOptions.of(HOST, 0);
+        return options.withTimeouts(TestDeadline.DURATION, options.closeTimeout());
     }
 
     private static byte[] frame(int type, int stream, int value) {

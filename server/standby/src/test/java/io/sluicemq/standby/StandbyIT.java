@@ -544,8 +544,8 @@ class StandbyIT {
     @Tag("full")
     void shouldKeepAMovedVirtualHostWhicheverStandbyIsAhead(String ahead, String holder) throws Exception {
         configureShards();
-        try (InternalBroker s = serve("as"); InternalBroker _ = serve("at")) {
-            await().ignoreExceptions().until(() -> publish(s, 0) == 0);
+        try (InternalBroker s = serve("as"); InternalBroker t = serve("at")) {
+            await().ignoreExceptions().until(() -> publish(s, 0) == 0 && publish(t, 0) == 0);
             copyOnce(ahead.equals("bs") ? "bt" : "bs");
             fillAndMove(s);
             copyOnce(ahead);
@@ -576,10 +576,13 @@ class StandbyIT {
     private void fillAndMove(InternalBroker s) throws Exception {
         await().ignoreExceptions().until(() -> publish(s, 0) == 0);
         publish(s, 2);
-        assertThat(move("t").isSuccess()).isTrue();
+        // A shard refuses a move until it has received the status of the other.
+        assertThat(await().until(() -> move("t"), each -> each.isSuccess() || !each.reason().contains("unavailable")))
+                .matches(AdminSocketClient.Response::isSuccess);
         await().until(() -> get("as", "/api/shards").toString().contains("keeps its copy"));
         await().ignoreExceptions().until(() -> publish(s, 0) == 2);
-        assertThat(move("s").reason()).contains("keeps its earlier copy");
+        assertThat(await().until(() -> move("s").reason(), reason -> !reason.contains("already moving")))
+                .contains("keeps its earlier copy");
     }
 
     private AdminSocketClient.Response move(String shard) throws Exception {

@@ -40,12 +40,16 @@ class InputMemoryTest {
     }
 
     private Connection connect() throws Exception {
+        return connect(null);
+    }
+
+    private Connection connect(String name) throws Exception {
         ConnectionFactory factory = new ConnectionFactory();
         factory.setHost("127.0.0.1");
         factory.setPort(broker.port());
         factory.setAutomaticRecoveryEnabled(false);
         factory.setClientProperties(Map.of("product", "test", "capabilities", Map.of("connection.blocked", true)));
-        Connection connection = factory.newConnection();
+        Connection connection = factory.newConnection(name);
         connections.add(connection::abort);
         return connection;
     }
@@ -96,7 +100,8 @@ class InputMemoryTest {
     @Test
     void shouldKeepOtherChannelsFlowingDuringAMemoryAlarm() throws Exception {
         broker = BrokerProcess.probed(128).temporaryData().config("limits: {message-memory: 16MiB}").start();
-        Channel consuming = connect().createChannel();
+        // A producer of the same application would borrow past the alarm.
+        Channel consuming = connect("hoarder").createChannel();
         consuming.queueDeclare("q", true, false, false, Map.of());
         broker.refusePaging();
         BlockingQueue<Integer> received = new LinkedBlockingQueue<>();

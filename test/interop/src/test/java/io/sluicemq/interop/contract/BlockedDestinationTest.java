@@ -7,7 +7,9 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import com.rabbitmq.client.Channel;
 import com.rabbitmq.client.MessageProperties;
+import io.sluicemq.harness.BrokerUnderTest;
 import io.sluicemq.harness.RawMqttClient;
+import io.sluicemq.harness.RealClients;
 import io.sluicemq.interop.contract.ContractSession.AckMode;
 import io.sluicemq.interop.lab.WhyCommand;
 import io.sluicemq.server.InternalBroker;
@@ -73,7 +75,8 @@ class BlockedDestinationTest {
         broker = InternalBroker.builder()
                 .config(Files.writeString(directory.resolve("sluicemq.yaml"), cause.configuration))
                 .port(0).data(directory.resolve("data")).start();
-        admin = RabbitMqContractDriver.open(broker.amqpPort(), "guest", "guest").createChannel();
+        // It consumes, so a producer of the same application could borrow past an alarm.
+        admin = RealClients.rabbitMq(BrokerUnderTest.at(broker.amqpPort())).newConnection("admin").createChannel();
         admin.queueDeclare(BLOCKED, true, false, false, null);
         admin.queueDeclare(FREE, false, false, false, null); // it needs no disk
         admin.queueBind(BLOCKED, "amq.topic", "devices.*");

@@ -219,7 +219,7 @@ class SharedConnectionTest {
         lab = InteropFixture.at(broker);
         full = lab.queue();
         var fault = broker.refusePaging(full);
-        Channel consuming = lab.channel();
+        Channel consuming = lab.connectAs("hoarder").createChannel();
         String consumer = consuming.basicConsume(full, false, new DeliveryRecorder(consuming));
         Connection filling = connectWithoutFlow();
         CompletableFuture<String> blocked = new CompletableFuture<>();

@@ -112,6 +112,15 @@ public final class InteropFixture {
         });
     }
 
+    /** Connects as a separate application, whose deliveries let no other client of the test borrow past an alarm. */
+    public Connection connectAs(String application) throws IOException, TimeoutException {
+        return connect(factory -> {
+            Map<String, Object> properties = new HashMap<>(factory.getClientProperties());
+            properties.put("connection_name", application);
+            factory.setClientProperties(properties);
+        });
+    }
+
     /** Opens a connection with custom settings. */
     public Connection connect(Consumer<ConnectionFactory> settings) throws IOException, TimeoutException {
         ConnectionFactory factory = factory(broker);

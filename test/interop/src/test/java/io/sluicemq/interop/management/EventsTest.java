@@ -192,6 +192,8 @@ class EventsTest extends ManagedBroker {
 
         await().until(() -> broker.counters().get(Counter.EVENTS_DROPPED) == 3);
         Bystander.assertProceeds(channel("monitor", "/").getConnection());
+        // The event for the bystander's queue must arrive before the get makes room.
+        await().until(() -> broker.counters().get(Counter.EVENTS_DROPPED) == 4);
         assertThat(monitor.basicGet("small", true).getBody()).containsExactly(7);
         assertReaches(() -> broker.counters().get(Counter.EVENTS_PUBLISHED), 0);
     }

@@ -291,7 +291,7 @@ class FlowControlRegressionTest {
             });
             BlockingQueue<String> notifications = new LinkedBlockingQueue<>();
             connection.addBlockedListener(notifications::add, () -> notifications.add("unblocked"));
-            Channel consuming = lab.channel();
+            Channel consuming = lab.connectAs("hoarder").createChannel();
             DeliveryRecorder taken = new DeliveryRecorder(consuming);
             if (memory) {
                 broker.refusePaging("full");
