@@ -180,7 +180,8 @@ final class JournalCompactor {
             policy.beginFullCycle(replayStart);
         }
         boolean isShort = journal.isShortOfSpace();
-        boolean isNearlyFull = isShort && !journal.isReserveLow() && journal.space().isNearlyFull();
+        boolean isNearlyFull = isShort && !journal.isReserveLow() && journal.space().isNearlyFull()
+                && !awaitsCheckpoint();
         List<JournalSegment> next = policy.select(replayStart, isShort, isNearlyFull, capacityBytes());
         if (next.isEmpty() || !policy.isInFullCycle()) {
             requestsOfCycle.forEach(Runnable::run);
@@ -199,10 +200,16 @@ final class JournalCompactor {
         return 0;
     }
 
+    /** Copies free nothing until two checkpoints have followed, so further ones must not take the space of those. */
+    private boolean awaitsCheckpoint() {
+        return journal.bytesAwaitingCheckpoint() >= options.segmentBytes();
+    }
+
     private long capacityBytes() {
         JournalSpace space = journal.space();
         return diskExhausted && !(tail.spare() instanceof JournalSegment spare && !spare.isReserve)
-                ? space.reserveBytes() + space.renewableBytes() - options.segmentBytes() / RESERVE_DIVISOR
+                ? space.reserveBytes() + (awaitsCheckpoint() ? 0 : space.renewableBytes())
+                        - options.segmentBytes() / RESERVE_DIVISOR
                 : Long.MAX_VALUE;
     }
 
