@@ -67,6 +67,11 @@ public abstract class MessageAdmissionRequest extends AdmissionRequest {
         setTargets(targets, accounts == null ? exchanges(null) : accounts.all().toArray(CapacityAccount[]::new));
     }
 
+    /** Treats the other queues of its route as having dropped the message. */
+    protected final void retainTargets(QueueProxy[] kept) {
+        setTargets(kept, exchanges());
+    }
+
     /** Saves memory by using the other request's arrays. Returns false if its targets or accounts differ. */
     protected final boolean shareRouteWith(MessageAdmissionRequest other) {
         if (!Arrays.equals(routed, other.targets()) || !Arrays.equals(routed, targets())

@@ -6,9 +6,11 @@ import io.sluicemq.api.message.Message;
 import io.sluicemq.api.producer.UnroutableHandler;
 import io.sluicemq.broker.eventloop.QueueProxy;
 import io.sluicemq.broker.eventloop.RoutingResult;
+import java.util.Arrays;
 import java.util.List;
 import java.util.Objects;
 import java.util.Set;
+import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -48,5 +50,14 @@ public record NewRoute(RoutingResult route, @Nullable MulticastAccounts accounts
 
     public boolean addsQueuesTo(QueueProxy[] before) {
         return !Set.of(before).containsAll(List.of(route.targets()));
+    }
+
+    /** Omits the queues that have dropped the message, because later messages may have entered them since. */
+    public NewRoute without(Predicate<QueueProxy> dropped) {
+        QueueProxy[] kept = Arrays.stream(route.targets()).filter(dropped.negate()).toArray(QueueProxy[]::new);
+        return kept.length == route.size()
+                ? this
+                : new NewRoute(RoutingResult.of(kept), kept.length == 0 ? null : accounts, terms, arrivals,
+                        linkedTopics);
     }
 }

@@ -35,6 +35,7 @@ import io.sluicemq.broker.resource.capacity.ExchangeUsageCharge;
 import io.sluicemq.broker.resource.memory.LoopMemoryTracker;
 import io.sluicemq.broker.transaction.LocalTransaction.PendingSettlement;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.Collection;
 import java.util.Collections;
 import java.util.HashSet;
@@ -67,6 +68,8 @@ final class CommitRequest extends NetAdmissionRequest implements PublishDeferrer
     private final LoopMemoryTracker memory;
     private final LoopCounters counters;
     private final Map<CapacityAccount, long[]> exchanges;
+    /** The queues for which the drop policy has discarded a message. */
+    private @Nullable Set<QueueProxy> droppedBy;
     private boolean passedAlarms;
     private SessionLoans.@Nullable Receipt loan;
 
@@ -456,8 +459,16 @@ final class CommitRequest extends NetAdmissionRequest implements PublishDeferrer
         return batches.keySet().toArray(QueueProxy[]::new);
     }
 
+    boolean wasDroppedBy(QueueProxy queue) {
+        return droppedBy != null && droppedBy.contains(queue);
+    }
+
     private void drop(PendingPublish publish, Predicate<QueueProxy> full) {
         QueueProxy[] routed = publish.route().targets();
+        if (droppedBy == null) {
+            droppedBy = new HashSet<>();
+        }
+        Arrays.stream(routed).filter(full).forEach(droppedBy::add);
         publish.removeTargets(full, storage);
         transaction.session().host().observer(storage.loop()).onDropped(publish.historyId(), routed,
                 publish.route().targets());

@@ -16,6 +16,7 @@ import io.sluicemq.store.JournalReadCallback;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.Arrays;
+import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -95,9 +96,11 @@ final class CommitRouter implements Job, JournalReadCallback {
                 }));
     }
 
-    private void follow(PendingPublish publish, Message message, NewRoute found) {
+    private void follow(PendingPublish publish, Message message, NewRoute current) {
         QueueProxy[] before = publish.route().targets();
-        boolean unroutable = found.route().size() == 0;
+        Set<QueueProxy> kept = Set.of(before);
+        NewRoute found = current.without(queue -> commit.wasDroppedBy(queue) && !kept.contains(queue));
+        boolean unroutable = current.route().size() == 0;
         if (unroutable && (session.isAdmin() || Arrays.stream(before).anyMatch(TransactionBuffer::outlivesConsumers))) {
             fail("'" + message.address() + "' has lost its last queue");
         } else if (publish.hasRecord() && found.addsQueuesTo(before)) {

@@ -40,15 +40,16 @@ import java.util.stream.Stream;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** A wait ends with its reason: waiting messages follow a change of their routes, and pending ones can be purged. */
 @Tag("full")
 class RouteChangeTest {
 
-    private static final AddressSettings LIMITS = new AddressSettings(Stream.of("full", "also-full")
+    private static final AddressSettings LIMITS = new AddressSettings(Stream.of("full", "also-full", "drops")
             .map(each -> AddressRule.of(each).with(MAX_SIZE_MESSAGES, 1L).with(ADDRESS_FULL_POLICY,
-                    AddressFullPolicy.BLOCK))
+                    each.equals("drops") ? AddressFullPolicy.DROP : AddressFullPolicy.BLOCK))
             .toList());
 
     private JournaledTestBroker broker = JournaledTestBroker.open(new JournaledTestBroker.Setup(2).withMemory(16 << 20)
@@ -423,5 +424,32 @@ class RouteChangeTest {
         assertNothingIsLeft();
         broker = broker.crashAndReopen();
         assertThat(broker.queues()).allMatch(queue -> queue.account().usedBytes() == 0);
+    }
+
+    @ParameterizedTest
+    @CsvSource({"false, false", "false, true", "true, false", "true, true"})
+    void shouldNotRestoreAQueueThatHasDroppedTheMessage(boolean transacted, boolean hasOtherQueue) {
+        operator.declaresDurable("drops", Map.of());
+        operator.publishes(persistent("", "drops", "old"));
+        Stream.of("drops", "full", "also-full", "live").limit(hasOtherQueue ? 4 : 3)
+                .forEach(queue -> bind("amq.direct", queue, "k"));
+        Message message = persistent("amq.direct", "k", "1");
+        RecordingCallback<Void> confirm = !transacted ? send(message) : client.asks(reply -> {
+            Transaction transaction = client.client.beginTransaction();
+            transaction.publish(message);
+            transaction.commit(reply);
+        });
+        assertThat(takeAll("drops")).containsExactly("old");
+
+        for (String queue : List.of("full", "also-full")) {
+            assertThat(confirm.done).isFalse();
+            unbindLater("amq.direct", queue, "k");
+            broker.settle();
+        }
+
+        confirm.result();
+        assertThat(takeAll("drops")).isEmpty();
+        assertThat(takeAll("live")).hasSize(hasOtherQueue ? 1 : 0);
+        assertNothingIsLeft();
     }
 }

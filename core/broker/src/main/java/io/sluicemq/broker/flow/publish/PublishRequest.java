@@ -28,9 +28,11 @@ import io.sluicemq.broker.flow.RouteTerms;
 import io.sluicemq.broker.flow.duplicate.DuplicateDetector.FirstPublish;
 import io.sluicemq.broker.journal.MalformedRecordException;
 import io.sluicemq.broker.resource.capacity.CapacityAccount;
+import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 
@@ -172,8 +174,11 @@ final class PublishRequest extends MessageAdmissionRequest implements PublishDef
         terms = found.terms();
         newRoute = found.changes(content) ? found : null;
         durable |= found.route().persistsAll();
-        route = found.route();
+        Set<QueueProxy> dropped = new HashSet<>(List.of(routed()));
+        List.of(targets()).forEach(dropped::remove);
+        route = found.without(dropped::contains).route();
         redirect(found.route().targets(), found.accounts());
+        retainTargets(route.targets());
         if (found.route().size() == 0) {
             handler.session().onUnrouted(content);
             if (!found.terms().unroutable().onUnroutable(content)) {
