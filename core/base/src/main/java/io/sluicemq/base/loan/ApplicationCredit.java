@@ -121,6 +121,18 @@ final class ApplicationCredit {
         }
     }
 
+    /** Lets withheld removals repay up to this much disk space, which is known to be free. Returns the amount. */
+    long repayWithheld(long maxBytes) {
+        long bytes = Math.min(Math.min(maxBytes, diskDebtBytes()), withheldBytes[Medium.DISK.ordinal()]);
+        withheldBytes[Medium.DISK.ordinal()] -= bytes;
+        repay(Medium.DISK, bytes);
+        return bytes;
+    }
+
+    long diskDebtBytes() {
+        return debtors.stream().mapToLong(each -> each.debt(Medium.DISK).bytes()).sum();
+    }
+
     /** Call at intervals. Returns whether another check must follow even if nothing happens. */
     boolean checkStall() {
         settle();

@@ -8,6 +8,7 @@ import io.sluicemq.base.resource.ResourceLedger;
 import io.sluicemq.base.resource.ResourceUsage;
 import java.util.ArrayList;
 import java.util.Collections;
+import java.util.Comparator;
 import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -43,6 +44,20 @@ public final class WorkerReserve {
         /** The disk space of its limited users at the latest sample that ended without a debt. */
         long baselineBytes;
 
+        /**
+         * Repays the part of the debts by which the host has not grown, because the last queue has released a shared
+         * record. That queue's worker is behind the others, so it owes the least and comes first.
+         */
+        void repayWithheld(long freedBytes) {
+            if (freedBytes > 0) {
+                long rest = freedBytes;
+                for (ApplicationCredit each : applications.values().stream()
+                        .sorted(Comparator.comparingLong(ApplicationCredit::diskDebtBytes)).toList()) {
+                    rest -= each.repayWithheld(rest);
+                }
+            }
+        }
+
         void forgive(Medium medium) {
             applications.values().forEach(each -> each.repay(medium, Long.MAX_VALUE));
             users.values().forEach(each -> each.abandoned(medium).repay(Long.MAX_VALUE));
@@ -55,6 +70,7 @@ public final class WorkerReserve {
     private final Runnable requestReview = this::requestReview;
     private final Debt.Halves disk = halves(Resource.WORKER_DISK);
     private final Debt.Halves memory = halves(Resource.WORKER_MEMORY);
+    private final RetryLoans retries = new RetryLoans(this);
     private final Map<Holder, WorkerActivity> activities = new HashMap<>();
     private final Map<Holder, Host> hosts = new LinkedHashMap<>();
     private Map<Holder, Long> limitedBytes = Map.of();
@@ -77,6 +93,10 @@ public final class WorkerReserve {
 
     private static Debt.Halves halves(Resource resource) {
         return new Debt.Halves(new ResourceLedger(resource, 0), new ResourceLedger(resource, 0));
+    }
+
+    public RetryLoans retries() {
+        return retries;
     }
 
     // ---- connections
@@ -148,11 +168,14 @@ public final class WorkerReserve {
         recentBytes = Math.max(reserveBytes, memory.capacity());
         limitedBytes = limited;
         usersAtCeiling = atCeiling;
+        retries.retainAll(limited.keySet());
         hosts.forEach((name, host) -> {
             long bytes = limited.getOrDefault(name, 0L);
-            if (bytes < host.baselineBytes || disk.usedBy(name) == 0) {
+            if (bytes < host.baselineBytes || disk.usedBy(name) == retries.owedBy(name)) {
                 host.baselineBytes = bytes;
                 host.forgive(Medium.DISK);
+            } else {
+                host.repayWithheld(disk.usedBy(name) - retries.owedBy(name) - (bytes - host.baselineBytes));
             }
         });
         endAlarms();

@@ -22,6 +22,7 @@ import io.sluicemq.broker.queue.entry.QueueEntry;
 import io.sluicemq.broker.queue.slowconsumer.OldestMessageAge;
 import io.sluicemq.broker.queue.slowconsumer.SubscriptionGuard;
 import io.sluicemq.broker.resource.capacity.CapacityAccount;
+import io.sluicemq.broker.resource.container.DeadLetterWait;
 import io.sluicemq.broker.resource.container.MessageContainer;
 import io.sluicemq.broker.settings.AddressFullPolicy;
 import io.sluicemq.broker.settings.AddressLimits;
@@ -243,6 +244,13 @@ final class FlowProbe {
             return DeadLetters.NONE;
         }
         String waitsFor = chain != null ? chain : held;
+        if (queue.disk().feedsRetryQueue() && queue.alarm().growthWait() instanceof DeadLetterWait wait
+                && wait.cause() == DeadLetterWait.Cause.DISK) {
+            waitsFor += queue.dequeue().isDeadLetterBacklogFull()
+                    ? "; too many retries are pending, so deliveries have stopped until you free disk space"
+                    : "; further retries need disk space, so they wait until the workers acknowledge earlier retries"
+                            + " or you free some";
+        }
         if (waitsFor == null && queue.dequeue().isDeadLetterBacklogFull()) {
             waitsFor = "deliveries have stopped until the dead-letter queue accepts messages";
         }

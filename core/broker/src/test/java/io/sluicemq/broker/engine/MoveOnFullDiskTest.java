@@ -25,15 +25,25 @@ import org.junit.jupiter.params.provider.ValueSource;
 @Tag("full")
 class MoveOnFullDiskTest {
 
+    /** A sixteenth, as by default. It has room for the checkpoints, without which the journal reclaims nothing. */
+    private static final int FREE_LIMIT_BYTES = 256 << 10;
     private static final String BODY = "x".repeat(3000);
 
-    private final JournaledTestBroker broker = JournaledTestBroker.open(new JournaledTestBroker.Setup(2,
-            JournaledTestBroker.SMALL.withSegmentBytes(32 << 10).withCompaction(0.25, 1 << 30))
-            .withHosts(List.of("/", "b")).withMemory(2 << 20));
-    private final TestClient worker = broker.connect(0);
+    private JournaledTestBroker broker;
+    private TestClient worker;
+    private String body = BODY;
 
     MoveOnFullDiskTest() {
-        broker.disk.setCapacityBytes(4 << 20);
+        start(2 << 20);
+    }
+
+    private void start(int memoryBytes) {
+        broker = JournaledTestBroker.open(new JournaledTestBroker.Setup(2,
+                JournaledTestBroker.SMALL.withSegmentBytes(32 << 10).withCompaction(0.25, 1 << 30)
+                        .withDiskFreeLimitBytes(FREE_LIMIT_BYTES))
+                .withHosts(List.of("/", "b", "c")).withMemory(memoryBytes));
+        worker = broker.connect(0);
+        broker.disk.setCapacityBytes((4 << 20) + FREE_LIMIT_BYTES);
         broker.advanceMillis(500);
     }
 
@@ -43,9 +53,13 @@ class MoveOnFullDiskTest {
 
     /** Publishes to the queues in turn until the broker blocks the producer, and returns the number of messages. */
     private int fill(TestClient producer, List<String> queues, boolean durable) {
+        return fill(producer, "", queues, durable);
+    }
+
+    private int fill(TestClient producer, String exchange, List<String> keys, boolean durable) {
         int count = 0;
         while (producer.lowCalls == producer.recoveredCalls) {
-            producer.publishes(message("", queues.get(count++ % queues.size()), BODY, durable, 0, Message.NO_TTL));
+            producer.publishes(message(exchange, keys.get(count++ % keys.size()), body, durable, 0, Message.NO_TTL));
             broker.advanceMillis(2);
             for (int i = 0; i < 100 && producer.lowCalls > producer.recoveredCalls; i++) {
                 broker.advanceMillis(100);
@@ -61,33 +75,93 @@ class MoveOnFullDiskTest {
     }
 
     @ParameterizedTest
-    @CsvSource({"true, 0", "true, 1", "false, 0"})
+    @CsvSource({"true, 0", "true, 1", "true, 2", "false, 0"})
     void shouldDrainFullQueuesWhoseJobsAreEachRetriedOnce(boolean durable, int otherTenants) {
-        List<String> queues = IntStream.range(0, 20).mapToObj(i -> "work" + i).toList();
+        List<String> queues = declareRetryLoops(20);
+        int jobs = fill(broker.connect(1), queues, durable);
+        fillOtherTenants(otherTenants);
+
+        assertThat(work(queues, 1, true)).as(waits()).isEqualTo(jobs);
+    }
+
+    @ParameterizedTest
+    @CsvSource({"3, 1", "3, 2"})
+    void shouldDrainSubscribersWhoseSharedJobsAreEachRetriedOnce(int subscribers, int otherTenants) {
+        List<String> queues = declareRetryLoops(subscribers);
+        int jobs = subscribers * fillThroughFanout(queues);
+        fillOtherTenants(otherTenants);
+
+        assertThat(work(queues, 20, true)).as(waits()).isEqualTo(jobs);
+    }
+
+    @Test
+    void shouldReachTheRetriesBehindMoreThanAThousandSharedJobs() {
+        start(16 << 20);
+        body = "x".repeat(1800);
+        List<String> queues = declareRetryLoops(2);
+        int jobs = fillThroughFanout(queues);
+        fillOtherTenants(1);
+
+        assertThat(jobs).isGreaterThan(1100);
+        assertThat(work(queues, 20, true)).as(waits()).isEqualTo(2 * jobs);
+    }
+
+    @Test
+    void shouldBoundTheCopiesOfSubscribersThatRejectEverything() {
+        List<String> queues = declareRetryLoops(3);
+        fillThroughFanout(queues);
+        fillOtherTenants(1);
+
+        work(queues, 20, false);
+
+        var verdict = broker.verdict();
+        assertThat(verdict.incidents().stream().map(verdict::explain).toList().toString())
+                .contains("further retries need disk space");
+        TestClient bystander = broker.connect(1, "c");
+        bystander.declaresDurable("own", Map.of());
+        bystander.publishesConfirmed(persistent("", "own", BODY)).result();
+        assertThat(bystander.lowCalls).isZero();
+        assertThat(broker.states).isEmpty();
+    }
+
+    private List<String> declareRetryLoops(int count) {
+        List<String> queues = IntStream.range(0, count).mapToObj(i -> "work" + i).toList();
         for (String queue : queues) {
             worker.declaresDurable(queue, to(queue + ".retry", Integer.MAX_VALUE));
             worker.declaresDurable(queue + ".retry", to(queue, 1000));
         }
-        int jobs = fill(broker.connect(1), queues, durable);
-        for (String host : List.of("b").subList(0, otherTenants)) {
+        return queues;
+    }
+
+    private int fillThroughFanout(List<String> queues) {
+        queues.forEach(queue -> worker.binds("amq.fanout", queue));
+        return fill(broker.connect(1), "amq.fanout", List.of(""), true);
+    }
+
+    private void fillOtherTenants(int count) {
+        for (String host : List.of("b", "c").subList(0, count)) {
             TestClient tenant = broker.connect(1, host);
             tenant.declaresDurable("backlog", Map.of());
             fill(tenant, List.of("backlog"), true);
         }
+    }
 
+    /** Rejects each new job until the deliveries end, and returns the number of acknowledged retries. */
+    private int work(List<String> queues, int batch, boolean acknowledges) {
         int completed = 0;
-        for (int round = 0; round < 300 && completed < jobs; round++) {
+        for (int round = 0, idle = 0; idle < 100; round++, idle++) {
             for (String queue : queues) {
-                if (worker.gets(queue) instanceof Delivery job) {
-                    boolean retried = !job.message().deaths().isEmpty();
-                    completed += retried ? 1 : 0;
-                    worker.settles(job, retried ? Delivery.Outcome.ACCEPTED : Delivery.Outcome.REJECTED);
+                for (int i = 0; i < batch && worker.gets(queue) instanceof Delivery job; i++) {
+                    boolean completes = acknowledges && !job.message().deaths().isEmpty();
+                    completed += completes ? 1 : 0;
+                    worker.settles(job, completes ? Delivery.Outcome.ACCEPTED : Delivery.Outcome.REJECTED);
+                    idle = 0;
                 }
             }
             broker.advanceMillis(200);
+            assertThat(round).isLessThan(10_000);
         }
-
-        assertThat(completed).as(waits()).isEqualTo(jobs);
+        return completed;
     }
 
     @ParameterizedTest

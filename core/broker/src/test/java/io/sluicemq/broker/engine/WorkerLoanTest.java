@@ -1,14 +1,14 @@
 package io.sluicemq.broker.engine;
 
-import static io.sluicemq.broker.engine.TestBroker.message;
-import static org.assertj.core.api.Assertions.assertThat;
-
 import io.sluicemq.api.Completion;
 import io.sluicemq.api.auth.UserAccess;
 import io.sluicemq.api.auth.UserPrincipal;
 import io.sluicemq.api.consumer.Delivery;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.session.BrokerSession.Transaction;
+import io.sluicemq.api.session.XaId;
+import io.sluicemq.api.session.XaResult;
+import io.sluicemq.api.session.XaSession;
 import io.sluicemq.base.resource.Resource;
 import io.sluicemq.base.resource.ResourceUsage;
 import io.sluicemq.broker.engine.TestBroker.RecordingCallback;
@@ -22,27 +22,35 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.function.BooleanSupplier;
+import java.util.function.Consumer;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.EnumSource;
 import org.junit.jupiter.params.provider.ValueSource;
+
+import static io.sluicemq.broker.engine.TestBroker.message;
+import static org.assertj.core.api.Assertions.assertThat;
 
 /** Workers that send drain a full disk, and no client grows by consuming. */
 class WorkerLoanTest {
 
+    /** A sixteenth, as by default. It has room for the checkpoints, without which the journal reclaims nothing. */
+    private static final int FREE_LIMIT_BYTES = 256 << 10;
     private static final int DISK_BYTES = 4 << 20;
     private static final int JOB_BYTES = 8_000;
 
     /** How a worker sends and acknowledges. */
     enum Style {
-        SAME_CONNECTION, OTHER_CONNECTION, ACKNOWLEDGES_FIRST, AUTOMATIC, TRANSACTION
+        SAME_CONNECTION, OTHER_CONNECTION, ACKNOWLEDGES_FIRST, AUTOMATIC, TRANSACTION, XA_ONE_PHASE, XA_TWO_PHASE
     }
 
     private JournaledTestBroker broker = JournaledTestBroker.open(new JournaledTestBroker.Setup(2,
-            JournaledTestBroker.SMALL.withSegmentBytes(32 << 10).withCompaction(0.25, 1 << 30))
+            JournaledTestBroker.SMALL.withSegmentBytes(32 << 10).withCompaction(0.25, 1 << 30)
+                    .withDiskFreeLimitBytes(FREE_LIMIT_BYTES))
             .withHosts(List.of("/", "other")).withMemory(2 << 20)
             .withAddressSettings(new AddressSettings(List.of(AddressRule.of("limited")
                     .with(AddressConfigKeys.MAX_SIZE_MESSAGES, 1L)
@@ -51,8 +59,11 @@ class WorkerLoanTest {
     private boolean persistent = true;
     private int blockedNotices;
 
+    /** Whether the workers write faster than compaction reclaims, so that the journal is full until a checkpoint. */
+    private boolean outrunsCompaction;
+
     WorkerLoanTest() {
-        broker.disk.setCapacityBytes(DISK_BYTES);
+        broker.disk.setCapacityBytes(DISK_BYTES + FREE_LIMIT_BYTES);
         broker.advanceMillis(500);
         owner.declaresDurable("jobs", Map.of());
         owner.declaresDurable("results", Map.of());
@@ -60,7 +71,9 @@ class WorkerLoanTest {
 
     @AfterEach
     void assertJournalWasNeverFull() {
-        assertThat(broker.states).isEmpty();
+        if (!outrunsCompaction) {
+            assertThat(broker.states).isEmpty();
+        }
     }
 
     private Message job(String queue, int bytes) {
@@ -127,6 +140,7 @@ class WorkerLoanTest {
     private int drain(Style style, String target, int bytes) {
         TestClient client = broker.connect(1);
         Sender sender = new Sender(style == Style.OTHER_CONNECTION ? broker.connect(0) : client);
+        XaSession xa = client.client.openXa();
         int jobs = 0;
         while (client.<Delivery>asks(reply -> client.client.consumers().get("jobs", style == Style.AUTOMATIC, reply))
                 .result() instanceof Delivery delivery) {
@@ -140,6 +154,16 @@ class WorkerLoanTest {
                 });
                 assertThat(await(() -> commit.done)).as("the commit of job %d", jobs).isTrue();
                 commit.result();
+            } else if (isJob && (style == Style.XA_ONE_PHASE || style == Style.XA_TWO_PHASE)) {
+                XaId xid = XaId.parse("1-aa-" + (1000 + jobs));
+                awaitOk(client, done -> xa.start(xid, XaSession.StartMode.NEW, 0, done));
+                client.does(() -> xa.publish(xid, job(target, bytes)));
+                client.does(() -> xa.acknowledge(xid, List.of(delivery), _ -> false));
+                awaitOk(client, done -> xa.end(xid, XaSession.EndMode.SUCCESS, done));
+                if (style == Style.XA_TWO_PHASE) {
+                    awaitOk(client, done -> xa.prepare(xid, done));
+                }
+                awaitOk(client, done -> xa.commit(xid, style == Style.XA_ONE_PHASE, done));
             } else {
                 if (style == Style.ACKNOWLEDGES_FIRST) {
                     client.settles(delivery, Delivery.Outcome.ACCEPTED).result();
@@ -155,6 +179,12 @@ class WorkerLoanTest {
         return jobs;
     }
 
+    private void awaitOk(TestClient client, Consumer<Consumer<XaResult>> operation) {
+        RecordingCallback<XaResult> answer = client.asks(reply -> operation.accept(reply::onSuccess));
+        assertThat(answer.done || await(() -> answer.done)).as("the end of an XA operation").isTrue();
+        assertThat(answer.result()).isEqualTo(XaResult.OK);
+    }
+
     private long storedBytes(String queue) {
         return broker.queue(queue).account().usedBytes();
     }
@@ -168,11 +198,12 @@ class WorkerLoanTest {
     @EnumSource
     @Tag("full")
     void shouldDrainIntoAnEmptyQueueAfterAnotherVirtualHostHasGrown(Style style) {
+        outrunsCompaction = style == Style.XA_ONE_PHASE || style == Style.XA_TWO_PHASE;
         int jobs = fill("jobs");
         fillOtherHost();
 
         assertThat(drain(style, "results", JOB_BYTES - 500)).isGreaterThanOrEqualTo(jobs);
-        assertThat(blockedNotices).isZero();
+        assertThat(blockedNotices).isLessThanOrEqualTo(broker.states.size());
     }
 
     @ParameterizedTest
@@ -402,5 +433,81 @@ class WorkerLoanTest {
 
         assertThat(owner.depth("limited")).isEqualTo(1);
         assertThat(reserve().used()).isEqualTo(borrowed);
+    }
+
+    /** Each worker runs until its reply is blocked, so the first ones borrow before any record is freed. */
+    @ParameterizedTest
+    @CsvSource({"3, 100", "3, 2000"})
+    @Tag("full")
+    void shouldDrainSubscribersThatShareTheirJobsAtTheCeiling(int subscribers, int replyBytes) {
+        outrunsCompaction = subscribers * replyBytes > JOB_BYTES / 2;
+        List<String> queues = IntStream.range(0, subscribers).mapToObj(i -> "s" + i).toList();
+        for (String queue : queues) {
+            owner.declaresDurable(queue, Map.of());
+            owner.binds("amq.fanout", queue);
+        }
+        Sender producer = new Sender(owner);
+        while (producer.sends(TestBroker.persistent("amq.fanout", "", "x".repeat(JOB_BYTES)))) {
+            assertThat(storedBytes("s0")).isLessThan(DISK_BYTES);
+        }
+        owner.does(owner.client.producers()::abortBlockedPublishes);
+        fillOtherHost();
+
+        assertEmptied(queues, replyBytes);
+    }
+
+    @ParameterizedTest
+    @ValueSource(ints = {100, 4000})
+    @Tag("full")
+    void shouldDrainAnUnblockedQueueIntoThatOfAUserAtItsCeiling(int replyBytes) {
+        fill("jobs");
+        owner.does(owner.client.producers()::abortBlockedPublishes);
+        Sender foreign = new Sender(broker.connect(1, UserPrincipal.named("foreign", UserAccess.ALL)));
+        foreign.client.declaresDurable("source", Map.of());
+        IntStream.range(0, 25).forEach(_ -> assertThat(foreign.sends(job("source", JOB_BYTES))).isTrue());
+        Sender other = new Sender(broker.connect(1, "other"));
+        other.client.declaresDurable("foreign", Map.of());
+        while (!broker.queue("results").disk().isUserLimited()) {
+            assertThat(other.sends(job("foreign", JOB_BYTES))).isTrue();
+        }
+        assertThat(broker.queue("source").disk().isLimited()).isFalse();
+
+        assertEmptied(List.of("source"), replyBytes);
+    }
+
+    private void assertEmptied(List<String> queues, int replyBytes) {
+        List<Replier> workers = queues.stream().map(queue -> new Replier(queue, replyBytes)).toList();
+        while (queues.stream().anyMatch(queue -> storedBytes(queue) > 0)) {
+            assertThat(await(() -> workers.stream().anyMatch(Replier::isReady)))
+                    .as(() -> "progress at " + queues.stream().map(owner::depth).toList()).isTrue();
+            workers.stream().filter(Replier::isReady).findFirst().orElseThrow().step();
+        }
+    }
+
+    /** A worker that acknowledges a job once its reply is confirmed. */
+    private final class Replier {
+        private final Sender sender = new Sender(broker.connect(1));
+        private final String queue;
+        private final int replyBytes;
+        private Delivery held;
+        private RecordingCallback<Void> confirm;
+
+        Replier(String queue, int replyBytes) {
+            this.queue = queue;
+            this.replyBytes = replyBytes;
+        }
+
+        boolean isReady() {
+            return held == null ? storedBytes(queue) > 0 : confirm.done;
+        }
+
+        void step() {
+            if (held != null) {
+                confirm.result();
+                sender.client.settles(held, Delivery.Outcome.ACCEPTED).result();
+            }
+            held = sender.client.gets(queue);
+            confirm = held == null ? null : sender.start(job("results", replyBytes));
+        }
     }
 }

@@ -111,7 +111,7 @@ final class DrainPlanGenerator {
         }
         Retry retry = pick(retries);
         if (fansOut && retry != Retry.NONE) {
-            // A known limitation: the dead letter of a shared job is a further copy, for which a full disk has no loan.
+            // A known limitation: a hung sibling can keep the loan for the retries of shared jobs.
             retry = Retry.REDELIVERY;
         }
         // At most once, a full queue may discard the dead letter.

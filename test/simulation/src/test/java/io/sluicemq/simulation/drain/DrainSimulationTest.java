@@ -53,7 +53,7 @@ class DrainSimulationTest {
     void shouldDrainSubscribersWhoseSharedJobsReturnThroughRetryQueues() {
         Tenant subscribers = fills(SHOP, 100, stage("first", true, Presence.AWAY, Retry.DEAD_LETTER, null),
                 stage("second", true, Presence.AWAY, Retry.DEAD_LETTER, null));
-        DrainPlan plan = new DrainPlan(1, 2, 4 << 20, false, true, List.of(subscribers));
+        DrainPlan plan = new DrainPlan(1, 2, 4 << 20, false, true, List.of(subscribers, forgottenNeighbour()));
         assertThat(DrainSimulation.run(1, _ -> plan, new TreeMap<>())).isNull();
     }
 

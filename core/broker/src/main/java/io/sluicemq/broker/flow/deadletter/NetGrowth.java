@@ -57,6 +57,10 @@ enum NetGrowth {
         } else if (target.disk().blocks(target.journals(persistent)) && !mayBorrow(target, source, disk)) {
             return Cause.DISK;
         }
+        return memoryObstacleIn(target);
+    }
+
+    static @Nullable Cause memoryObstacleIn(Queue target) {
         return target.alarm().blocksProducers() ? Cause.MEMORY : target.alarm().isCongested() ? Cause.CONGESTION : null;
     }
 
@@ -67,6 +71,11 @@ enum NetGrowth {
         MessageContainer full = target.disk().blockedBy();
         // The copy that returns to its source through a retry queue is that queue's own backlog.
         return (full == null || (this == ONE_COPY && full == source)) && !disk.limitsNetGrowth(target.disk());
+    }
+
+    /** Estimates what the record of a single copy adds to the journal. */
+    int addedBytes(Message original, Message copy) {
+        return isMove() ? headerBytes(original, copy) : lengthOf(copy);
     }
 
     /** Returns how much longer the record of the copy is than that of the original. */

@@ -12,6 +12,7 @@ import io.sluicemq.api.producer.BlockedReason;
 import io.sluicemq.api.topology.QueueKind;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
+import io.sluicemq.base.loan.RetryLoans;
 import io.sluicemq.broker.eventloop.LoopStorage;
 import io.sluicemq.broker.eventloop.QueueProxy;
 import io.sluicemq.broker.eventloop.RecordReference;
@@ -74,6 +75,13 @@ final class RerouteRequest extends MessageAdmissionRequest {
     private final boolean loadsRejected;
     private final int memoryBytes;
 
+    /** The queue of the workers if a stored message enters or leaves their retry queue, and otherwise null. */
+    private final @Nullable Queue workQueue;
+
+    /** What it would borrow from the {@link RetryLoans}. */
+    private int loanBytes;
+    private boolean borrows;
+
     /** Null once the message has returned to its source. */
     private @Nullable SourceMessage source;
 
@@ -118,6 +126,21 @@ final class RerouteRequest extends MessageAdmissionRequest {
         this.source = reroute.source();
         this.due = due;
         this.uncharged = !reroute.source().charged();
+        this.workQueue = journaled && targets.length == 1 && kind.isFailure() && reroute.source().portion() > 0
+                ? workQueueOf(reroute.source(), targets[0].queue())
+                : null;
+        queue.disk().feedsRetryQueue(workQueue == queue);
+    }
+
+    private static @Nullable Queue workQueueOf(SourceMessage source, Queue target) {
+        if (source.reason() == DeadLetterEvent.Reason.EXPIRED) {
+            return source.message().deaths().stream().anyMatch(each -> each.queue().equals(target.name()))
+                    ? target
+                    : null;
+        }
+        return source.reason() != DeadLetterEvent.Reason.MAX_LENGTH && target.options().deadLetterExchange() != null
+                ? source.queue()
+                : null;
     }
 
     boolean hasMessage() {
@@ -176,25 +199,43 @@ final class RerouteRequest extends MessageAdmissionRequest {
     /** A due message waits only for the journal. Its overdue queues have the same holder as its source. */
     private @Nullable String findObstacle() {
         LoopDiskTracker disk = context.storage.disk();
+        borrows = false;
         for (int i = 0; i < route.length && !bypassesFullTargets; i++) {
             Queue target = route[i].queue();
             if (NetGrowth.COPIES.obstacleIn(target, queue, persistent, disk) != null
-                    && growth().obstacleIn(target, queue, persistent, disk) instanceof Cause cause
+                    && obstacleIn(target, disk) instanceof Cause cause
                     && !isPagedOutAgain(target, cause)
                     && waits().tryAwaitGrowth(route[i], cause, !isAtCeiling(target, cause))) {
                 return waits().describe();
             }
         }
         boolean isShort = context.publisher.awaitsJournal()
-                || (disk.awaitsReclaim(false) && disk.awaitsReclaim(growth().isMove()));
+                || (disk.awaitsReclaim(false) && disk.awaitsReclaim(growth().isMove())
+                        && (disk.awaitsReclaim(true) || !tryBorrow()));
         return journaled && isShort && growth() != NetGrowth.NONE
                 ? "the journal has no capacity"
                 : null;
     }
 
+    private @Nullable Cause obstacleIn(Queue target, LoopDiskTracker disk) {
+        Cause cause = growth().obstacleIn(target, queue, persistent, disk);
+        return cause == Cause.DISK && tryBorrow() ? NetGrowth.memoryObstacleIn(target) : cause;
+    }
+
+    private boolean tryBorrow() {
+        borrows = workQueue != null && workQueue.disk().blocks(true)
+                && loans().mayBorrow(workQueue.holder(), loanBytes, workQueue != queue);
+        return borrows;
+    }
+
+    private RetryLoans loans() {
+        return context.memory.budget().workers().retries();
+    }
+
     private NetGrowth growth() {
         if (growth == null) {
             growth = NetGrowth.of(source(), message(), route.length, journaled);
+            loanBytes = workQueue == null ? 0 : growth.addedBytes(source().message(), message());
         }
         return growth;
     }
@@ -439,9 +480,11 @@ final class RerouteRequest extends MessageAdmissionRequest {
         queue.alarm().onDeadLetterAdmitted();
         if (targets[0].queue().disk().blocks(true) && growth().isMove()) {
             context.storage.disk().onMoved(queue, targets[0].queue(), sizeBytes(), journaled);
-            context.storage.disk().onHeaderAdded(NetGrowth.headerBytes(source().message(), message()));
+            context.storage.disk().onHeaderAdded(borrows ? 0 : NetGrowth.headerBytes(source().message(), message()));
         }
-        replaceMessage(context.bodies.share(source(), message(), List.of(targets)));
+        if (!borrows) { // no single acknowledgement would free a shared body
+            replaceMessage(context.bodies.share(source(), message(), List.of(targets)));
+        }
         reserved = takeReserved();
         if (due != null) {
             due.onAdmitted(message());
@@ -472,6 +515,10 @@ final class RerouteRequest extends MessageAdmissionRequest {
                 return false;
             }
             portion = context.storage.journal().lastPortion();
+            if (borrows) {
+                loans().charge(requireNonNull(workQueue).holder(),
+                        Math.max(0, portion - (growth().isMove() ? source().portion() : 0)));
+            }
         } else {
             message.published(context.storage.loop().currentTimeMillis());
         }

@@ -345,8 +345,11 @@ public final class Dispatcher {
 
     /** Call before a consumer removes a message for good. */
     void onRemoving(QueueEntry entry) {
-        entry.assignedConsumer().onRemoving(entry,
-                queue.disk().blocks(entry.hasRecord()) || queue.alarm().blocksProducers());
+        boolean atShare = queue.disk().blocks(entry.hasRecord());
+        long repaidBytes = atShare && entry.mayBeStoredRetry()
+                ? queue.memory().budget().workers().retries().repay(queue.holder(), entry.portion())
+                : 0;
+        entry.assignedConsumer().onRemoving(entry, atShare || queue.alarm().blocksProducers(), repaidBytes);
     }
 
     /** Gives an admin operation an entry that is no longer ready, without counting a delivery. */

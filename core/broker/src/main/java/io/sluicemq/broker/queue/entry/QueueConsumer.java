@@ -404,10 +404,15 @@ public class QueueConsumer {
         return worker != null;
     }
 
-    /** Credits its application with a message that is about to leave the broker. Call before {@link #onSettled}. */
-    public void onRemoving(QueueEntry entry, boolean producersBlocked) {
+    /**
+     * Credits its application with a message that is about to leave the broker. Call before {@link #onSettled}.
+     *
+     * @param repaidBytes the part of its space that has already repaid another loan
+     */
+    public void onRemoving(QueueEntry entry, boolean producersBlocked, long repaidBytes) {
         if (worker != null && producersBlocked) {
-            worker.onRemovedFromBlocked(entry.windowBytes(), entry.medium(), entry.exclusiveBytes());
+            worker.onRemovedFromBlocked(entry.windowBytes(), entry.medium(),
+                    Math.max(0, entry.exclusiveBytes() - repaidBytes));
         } else if (worker != null) {
             worker.onRemoved(entry.windowBytes());
         }

@@ -479,6 +479,12 @@ public final class QueueEntry implements Delivery, Runnable {
         return hasRecord() || message.bodyBytes() > BodyStore.THRESHOLD_BYTES ? Medium.DISK : Medium.MEMORY;
     }
 
+    /** Returns whether it may be a dead letter with a record of its own. A placeholder has no dead-letter events. */
+    public boolean mayBeStoredRetry() {
+        return hasRecord() && (!message.deaths().isEmpty() || !message.hasContent())
+                && (exclusiveBytes() > 0 || message.chunks() != null);
+    }
+
     /** Returns the bytes that its removal frees in its {@link #medium}; 0 if another queue may keep the message. */
     public long exclusiveBytes() {
         if (!hasRecord()) {

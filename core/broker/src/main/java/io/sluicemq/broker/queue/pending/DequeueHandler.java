@@ -334,8 +334,10 @@ public final class DequeueHandler {
                 ? queue.deadLetters().blockedDeadLetters() + deadLetterBacklog.size()
                 : 0;
         // A target may be missing for long, so at-least-once dead letters may fill the queue's share of memory.
+        // So may retries that wait for space, which the workers free only when they have passed the whole backlog.
         return blocked >= MAX_BLOCKED_DEAD_LETTERS
-                && (!queue.options().deadLettersAtLeastOnce()
+                && (!(queue.options().deadLettersAtLeastOnce()
+                        || (queue.disk().feedsRetryQueue() && !deadLetterBacklog.awaitsAddress()))
                         || blocked >= queue.memory().maxResidentBytes() / Message.OVERHEAD_BYTES);
     }
 

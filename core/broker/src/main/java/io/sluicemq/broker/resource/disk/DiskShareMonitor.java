@@ -195,11 +195,12 @@ public final class DiskShareMonitor {
             holders = visited;
             publishUsage(shares);
             updateWorkerReserve(shares);
+            boolean lendsAgain = workers.retries().takeAvailability();
             long step = Math.max(Math.max(MIN_STEP_BYTES, shares.freeBytes() / STEPS_PER_FREE_SPACE),
                     (shares.writableBytes() - shares.capacityBytes() / 3) / 2);
             for (LoopDiskTracker each : loops) {
                 each.loop().execute(() -> {
-                    if (notify) {
+                    if (notify || lendsAgain) {
                         each.listener().onSharesChanged(limited);
                     }
                     each.journal().limitGrowth(startPosition + step, startPosition + 2 * step,
