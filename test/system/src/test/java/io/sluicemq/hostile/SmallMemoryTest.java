@@ -190,7 +190,8 @@ class SmallMemoryTest {
         publisher.send(RawFrames.exchangeDeclare(1, "f", "fanout", none -> {}, false, false, false, false, false));
         publisher.expect(1, 40, 11);
         for (int i = 0; i < 1_000; i++) {
-            publisher.send(RawFrames.queueDeclare(1, "f" + i, none -> {}, false, false, true, false, true),
+            // The broker would delete exclusive queues at their share, before or during the measurement.
+            publisher.send(RawFrames.queueDeclare(1, "f" + i, none -> {}, false, false, false, false, true),
                     RawFrames.queueBind(1, "f" + i, "f", "", true, none -> {}));
         }
         publisher.depth(1, "q");
@@ -198,6 +199,14 @@ class SmallMemoryTest {
         flood(publisher, many(RawFrames.message(1, "f", "", new byte[10], 100), 10), 300);
         awaitBlocked();
         assertMemoryBounded();
+
+        RawAmqp091Client tidy = peer(0);
+        tidy.send(RawFrames.exchangeDelete(1, "f", false, false));
+        tidy.skipTo(1, 40, 21);
+        for (int i = 0; i < 1_000; i++) {
+            tidy.send(RawFrames.queueDelete(1, "f" + i));
+            tidy.skipTo(1, 50, 41);
+        }
     }
 
     @Test
