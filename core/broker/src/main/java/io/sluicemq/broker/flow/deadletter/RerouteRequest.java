@@ -133,6 +133,9 @@ final class RerouteRequest extends MessageAdmissionRequest {
     }
 
     private static @Nullable Queue workQueueOf(SourceMessage source, Queue target) {
+        if (target == source.queue()) {
+            return null;
+        }
         if (source.reason() == DeadLetterEvent.Reason.EXPIRED) {
             return source.message().deaths().stream().anyMatch(each -> each.queue().equals(target.name()))
                     ? target
