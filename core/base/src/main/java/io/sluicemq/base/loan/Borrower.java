@@ -186,7 +186,8 @@ public final class Borrower {
         boolean mayTakeTurn = (application.user().turn() == null || producerHasTurn()) && !exceededTurn
                 && (consumes || (application.hasStalled() && !exceededCredit));
         for (Loan loan : request.options()) {
-            if ((hasTurn() || mayTakeTurn) && debt(loan.medium()).fitsExclusive(loan.bytes())) {
+            if ((hasTurn() || mayTakeTurn) && debt(loan.medium()).fitsExclusive(loan.bytes())
+                    && (consumes || debt(loan.medium()).fitsOneJob(loan.bytes()))) {
                 return new Offer(loan, true);
             }
         }

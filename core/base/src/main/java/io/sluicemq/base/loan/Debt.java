@@ -13,13 +13,18 @@ final class Debt {
      */
     record Halves(ResourceLedger common, ResourceLedger exclusive) {
 
-        void setCapacity(long bytes) {
+        /**
+         * @param freeBytes unused space outside the reserve. A part of it extends the exclusive half, but not any user's
+         *     part of it, so that users who never repay do not displace the others.
+         */
+        void setCapacity(long bytes, long freeBytes) {
             common.capacity(bytes / 2);
-            exclusive.capacity(bytes / 2);
+            exclusive.capacity(bytes / 2 + Math.min(bytes, freeBytes / 2));
         }
 
+        /** Excludes the extension. */
         long capacity() {
-            return common.capacity() + exclusive.capacity();
+            return 2 * common.capacity();
         }
 
         long usedBy(Holder holder) {
@@ -33,8 +38,11 @@ final class Debt {
 
     private static final int MAX_MARGIN_DIVISOR = 16;
 
-    /** Of the exclusive half. A user with hung consumers never repays, and the sharing rule would leave too little. */
+    /** Of half the reserve. A user with hung consumers never repays, and the sharing rule would leave too little. */
     private static final double MAX_USER_PART = 0.625;
+
+    /** Of half the reserve: 1% of the journal, and the headers of its records. */
+    private static final double MAX_JOB_PART = 0.67;
 
     private final Share common;
     private final Share exclusive;
@@ -69,9 +77,14 @@ final class Debt {
         var _ = common.fits(Math.min(withMargin(bytes) + commonBytes, common.maxLimit()));
     }
 
+    /** Whether it would owe no more than a worker may send between two acknowledgements. */
+    boolean fitsOneJob(long bytes) {
+        return bytes() + bytes <= MAX_JOB_PART * common.ledger().capacity();
+    }
+
     boolean fitsExclusive(long bytes) {
         long userBytes = exclusive.enclosing(Holder.Kind.USER).used() + withMargin(bytes);
-        return withMargin(bytes) <= exclusive.headroom() && userBytes <= MAX_USER_PART * exclusive.ledger().capacity();
+        return withMargin(bytes) <= exclusive.headroom() && userBytes <= MAX_USER_PART * common.ledger().capacity();
     }
 
     /** Any number of large sends leave room for smaller ones. */

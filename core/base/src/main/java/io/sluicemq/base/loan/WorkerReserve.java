@@ -24,7 +24,7 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>Invariant: a debt ends only when its user removes messages, when the limited users of its virtual host have shrunk
  * to less than they held without it, or when the alarm ends. Returning a message, reconnecting and renaming end none, so
- * they cannot take the broker beyond its shares by more than the reserve.
+ * a user cannot take the broker beyond its shares by more than the reserve.
  */
 public final class WorkerReserve {
 
@@ -87,7 +87,7 @@ public final class WorkerReserve {
     public WorkerReserve(Loop home, long memoryBytes) {
         this.home = home;
         this.stallTimer = new OneShotTimer(home);
-        memory.setCapacity(memoryBytes);
+        memory.setCapacity(memoryBytes, 0);
         recentBytes = memoryBytes;
     }
 
@@ -160,11 +160,13 @@ public final class WorkerReserve {
     /**
      * Applies a sample of the disk.
      *
+     * @param freeBytes the unused space outside the reserve
      * @param limited by virtual host, the space of those users of which a holder is at its share
      * @param atCeiling the users of which even an empty queue is at its share
      */
-    public synchronized void onDiskSampled(long reserveBytes, Map<Holder, Long> limited, Set<Holder> atCeiling) {
-        disk.setCapacity(reserveBytes);
+    public synchronized void onDiskSampled(long reserveBytes, long freeBytes, Map<Holder, Long> limited,
+            Set<Holder> atCeiling) {
+        disk.setCapacity(reserveBytes, freeBytes);
         recentBytes = Math.max(reserveBytes, memory.capacity());
         limitedBytes = limited;
         usersAtCeiling = atCeiling;

@@ -3,6 +3,7 @@ package io.sluicemq.broker.eventloop;
 import io.sluicemq.api.producer.WaitReason;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
+import io.sluicemq.base.resource.Holder;
 import io.sluicemq.broker.queue.Queue;
 import io.sluicemq.broker.resource.memory.ResourceAlarmMonitor;
 import java.util.ArrayDeque;
@@ -12,6 +13,7 @@ import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Tracks one loop's publishes that are waiting, in order, until the journal has capacity. Owned by that loop.
@@ -22,7 +24,11 @@ public final class JournalBackpressure {
     public static final String HOLDER = "the disk of the journal";
 
     /** @param journaled false if it needs no record, and waits only to keep the order of its queues */
-    private record WaitingWrite(Runnable write, List<Queue> targets, Object session, boolean journaled) {}
+    private record WaitingWrite(Runnable write, List<Queue> targets, Object session, boolean journaled,
+            @Nullable Growth growth) {}
+
+    /** The disk space that an admitted write is going to use. */
+    public record Growth(Holder application, long bytes) {}
 
     private final ResourceAlarmMonitor alarms;
     private final SessionWaitCounts waits;
@@ -33,6 +39,8 @@ public final class JournalBackpressure {
 
     private final List<Runnable> capacityListeners = new ArrayList<>();
     private final List<Runnable> afterWaitingWrites = new ArrayList<>();
+    private final Map<Holder, Long> growthByApplication = new HashMap<>();
+    private long growthBytes;
     private boolean stillFull;
 
     JournalBackpressure(Loop loop, ResourceAlarmMonitor alarms) {
@@ -70,11 +78,31 @@ public final class JournalBackpressure {
 
     /** Runs {@code write} when the journal may have capacity; it must call {@link #stillFull} if there is none. */
     public void awaitCapacity(Runnable write, List<Queue> targets, Object session, boolean journaled) {
-        waiting.addLast(new WaitingWrite(write, targets, session, journaled));
+        awaitCapacity(write, targets, session, journaled, null);
+    }
+
+    /** @param growth null if the write adds no message to the disk */
+    public void awaitCapacity(Runnable write, List<Queue> targets, Object session, boolean journaled,
+            @Nullable Growth growth) {
+        waiting.addLast(new WaitingWrite(write, targets, session, journaled, growth));
+        count(growth, 1);
         waits.begin(session);
         for (Queue target : targets) {
             waitingFor.computeIfAbsent(target, _ -> new HashMap<>(2)).merge(session, 1, Integer::sum);
         }
+    }
+
+    private void count(@Nullable Growth growth, int sign) {
+        if (growth != null && growth.bytes > 0) {
+            growthBytes += sign * growth.bytes;
+            growthByApplication.merge(growth.application, sign * growth.bytes, Long::sum);
+            growthByApplication.remove(growth.application, 0L);
+        }
+    }
+
+    /** Whether the waiting writes leave less of this space than those of the application need. */
+    public boolean exceedsShareOf(long freeBytes, Holder application) {
+        return growthByApplication.getOrDefault(application, 0L) > freeBytes - growthBytes;
     }
 
     /** During a disk alarm, runs the writes that need no record and follow no waiting write of their own session. */
@@ -137,6 +165,7 @@ public final class JournalBackpressure {
 
     private void onRemoved(WaitingWrite write) {
         waits.end(write.session);
+        count(write.growth, -1);
         for (Queue target : write.targets) {
             waitingFor.computeIfPresent(target, (_, sessions) -> {
                 sessions.computeIfPresent(write.session, (_, count) -> count == 1 ? null : count - 1);

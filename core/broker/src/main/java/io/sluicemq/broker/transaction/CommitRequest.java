@@ -227,7 +227,9 @@ final class CommitRequest extends NetAdmissionRequest implements PublishDeferrer
     /** A commit passes the alarms once, because a full policy may then change its messages. */
     @Override
     protected @Nullable BlockedReason blockingAlarm() {
-        BlockedReason alarm = passedAlarms || !memory.alarms().isActive() ? null : borrowOrBlock();
+        BlockedReason alarm = passedAlarms || !(memory.alarms().isActive() || storage.journalBackpressure().isBehind())
+                ? null
+                : borrowOrBlock();
         if (alarm == null) {
             passedAlarms = true;
             buffer.seal();
@@ -247,7 +249,7 @@ final class CommitRequest extends NetAdmissionRequest implements PublishDeferrer
         RoutingResult route = RoutingResult.of(targets());
         boolean persistent = all.stream().anyMatch(PendingPublish::isJournaled);
         if (!flow.alarm().appliesTo(route, persistent) || isMove()) {
-            return null;
+            return transaction.session().isAdmin() ? null : flow.alarm().blockForWaitingWrites(route, persistent);
         }
         if (!transaction.session().isAdmin()) {
             SpaceDemand added = addedSpace();
@@ -293,6 +295,12 @@ final class CommitRequest extends NetAdmissionRequest implements PublishDeferrer
         return all.stream().filter(each -> alarm.appliesTo(each.route(), each.isJournaled()))
                 .map(each -> SpaceDemand.of(each.messageOrProbe(), each.sizeBytes(), each.route().size()))
                 .reduce(SpaceDemand.NONE, SpaceDemand::plus);
+    }
+
+    /** Returns the size of the persistent messages that are not in the journal yet. */
+    long unwrittenBytes() {
+        return all.stream().filter(each -> each.isJournaled() && !each.hasRecord())
+                .mapToLong(PendingPublish::memoryBytes).sum();
     }
 
     /** Returns the space that the commit frees in queues whose producers are blocked. */

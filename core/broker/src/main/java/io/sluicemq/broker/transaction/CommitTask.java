@@ -5,6 +5,7 @@ import io.sluicemq.api.Completion;
 import io.sluicemq.api.consumer.Delivery;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.broker.eventloop.AtomicJob;
+import io.sluicemq.broker.eventloop.JournalBackpressure.Growth;
 import io.sluicemq.broker.eventloop.LoopStorage;
 import io.sluicemq.broker.eventloop.QueueProxy;
 import io.sluicemq.broker.eventloop.RoutingResult;
@@ -132,7 +133,7 @@ final class CommitTask implements Runnable {
     private void awaitJournal() {
         storage.journalBackpressure().awaitCapacity(this,
                 request.batches().keySet().stream().map(QueueProxy::queue).toList(),
-                session.admission(), true);
+                session.admission(), true, new Growth(session.flow().application(), request.unwrittenBytes()));
         request.buffer().onAbort(this::abort);
         request.transaction().notifyBlocked(storage.loop());
         // Records the route for the alarms, whose timeout aborts a commit that waits for its own journal space.

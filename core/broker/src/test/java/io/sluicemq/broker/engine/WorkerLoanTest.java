@@ -332,6 +332,59 @@ class WorkerLoanTest {
         }
     }
 
+    @ParameterizedTest
+    @ValueSource(booleans = {false, true})
+    @Tag("full")
+    void shouldKeepTheReserveFromProducersThatSendAtTheSameTime(boolean transacted) {
+        int jobs = fill("jobs");
+        broker.connect(0, "other").declaresDurable("foreign", Map.of());
+        List<Sender> burst = IntStream.range(0, 150).mapToObj(i -> new Sender(broker.connect(i % 2, "other"))).toList();
+
+        burst.forEach(each -> each.client.loop.execute(() -> {
+            if (transacted) {
+                Transaction transaction = each.client.client.beginTransaction();
+                transaction.publish(job("foreign", JOB_BYTES));
+                transaction.commit(new RecordingCallback<>());
+            } else {
+                each.client.client.producers().publish(job("foreign", JOB_BYTES), null, each.producer);
+            }
+        }));
+        broker.advanceMillis(500);
+
+        assertJournalWasNeverFull();
+        assertThat(broker.queue("foreign").disk().isLimited()).isTrue();
+        assertThat(drain(Style.SAME_CONNECTION, "results", 100)).isGreaterThanOrEqualTo(jobs);
+        assertThat(await(() -> broker.queue("foreign").account().usedMessages() == burst.size())).isTrue();
+    }
+
+    @Test
+    @Tag("full")
+    void shouldDrainBesideUsersWhoseProducersHaveBorrowedAgainstHungConsumers() {
+        int jobs = fill("jobs");
+        owner.does(owner.client.producers()::abortBlockedPublishes);
+        for (String name : List.of("first", "second")) {
+            UserPrincipal user = UserPrincipal.named(name, UserAccess.ALL);
+            TestClient hung = broker.connect(0, user);
+            IntStream.range(0, 5).forEach(_ -> hung.gets("jobs"));
+            IntStream.range(0, 6).forEach(_ -> new Sender(broker.connect(1, user)).fills("jobs"));
+        }
+
+        assertThat(drain(Style.OTHER_CONNECTION, "jobs", JOB_BYTES - 100)).isGreaterThanOrEqualTo(jobs - 10);
+    }
+
+    @Test
+    @Tag("full")
+    void shouldDrainAfterAProducerOfItsApplicationHasBorrowedAgainstHungConsumers() {
+        int jobs = fill("jobs");
+        owner.does(owner.client.producers()::abortBlockedPublishes);
+        TestClient hung = broker.connect(0);
+        IntStream.range(0, 10).forEach(_ -> hung.gets("jobs"));
+        new Sender(broker.connect(1)).fills("jobs");
+
+        assertThat(reserve().used()).isPositive().isLessThan(DISK_BYTES / 100);
+        assertThat(drain(Style.OTHER_CONNECTION, "jobs", 100)).isGreaterThanOrEqualTo(jobs - 10);
+    }
+
     @Test
     @Tag("full")
     void shouldGrantProducerCreditOnceItsApplicationHoldsADelivery() {

@@ -115,7 +115,8 @@ public final class PublishHandler {
             @Nullable MulticastAccounts multicast, @Nullable Producer producer, boolean follows) {
         credit.onRouted(route);
         if (follows || ((memory.alarms().hasDiskShareAlarm() || session.loans().wasExempted())
-                && isHeldBack(message, route, producer))) {
+                && isHeldBack(message, route, producer))
+                || session.alarm().exceedsWaitingWrites(route, message.durable())) {
             credit.spendBlocked();
         } else if ((multicast != null && !multicast.copies().isEmpty()) || hasRateLimit(message, route)) {
             credit.spendUnreserved(); // credit covers one topic, and no rate limit
@@ -169,6 +170,7 @@ public final class PublishHandler {
 
     private boolean isHeldBack(Message message, RoutingResult route, @Nullable Producer producer) {
         return blockingBarrier(message, route) != null
+                || (producer != null && session.alarm().exceedsWaitingWrites(route, message.durable()))
                 || needsLoan(message.routingKey(), message, message.durable(), route, producer);
     }
 

@@ -231,7 +231,7 @@ final class PublishRequest extends MessageAdmissionRequest implements PublishDef
     protected @Nullable BlockedReason blockingAlarm() {
         refundLoan(); // its route may have changed
         if (!handler.needsLoan(message().routingKey(), sizedMessage(), durable, route(), producer)) {
-            return null;
+            return producer == null ? null : handler.session().alarm().blockForWaitingWrites(route(), durable);
         }
         loan = handler.session().loans().tryBorrow(requireNonNull(producer).credit() == null ? producer : null, route(),
                 durable, SpaceDemand.of(message(), sizeBytes(), targets().length), false);
@@ -335,7 +335,7 @@ final class PublishRequest extends MessageAdmissionRequest implements PublishDef
     protected void beforeParking(BlockedReason reason, @Nullable AdmissionRequest previous, boolean first) {
         PublishSpool spool = handler.session().spool();
         Message message = message();
-        if (location == Location.UNDECIDED && spool.shouldTake(message, requireNonNull(producer))) {
+        if (location == Location.UNDECIDED && spool.shouldTake(message, requireNonNull(producer), reason)) {
             location = spool.tryAcquire(message.sizeBytes())
                     ? Location.SPOOL
                     : message.memoryBytes() < message.sizeBytes() ? Location.EXCESS : Location.MEMORY;

@@ -4,6 +4,7 @@ import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.admin.Counter;
 import io.sluicemq.api.message.BodyStore;
 import io.sluicemq.api.message.Message;
+import io.sluicemq.api.producer.BlockedReason;
 import io.sluicemq.api.producer.Producer;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.base.resource.Resource;
@@ -88,9 +89,11 @@ public final class PublishSpool {
     }
 
     /** Whether a blocked message must be accounted for here. */
-    boolean shouldTake(Message message, Producer producer) {
+    boolean shouldTake(Message message, Producer producer, BlockedReason reason) {
         if (message.memoryBytes() < message.sizeBytes()) {
             return allowance().maxLimit() > 0; // its body is in the journal already
+        } else if (SessionAlarmState.WAITING_WRITES_REASON.equals(reason.limit())) {
+            return false; // a copy in the journal would take the space that the wait protects
         }
         long maxBytes = memory.input().isTight()
                 ? 0

@@ -5,6 +5,7 @@ import io.sluicemq.api.message.Message;
 import io.sluicemq.api.producer.Producer;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
+import io.sluicemq.broker.eventloop.JournalBackpressure.Growth;
 import io.sluicemq.broker.eventloop.LoopStorage;
 import io.sluicemq.broker.eventloop.PublishObserver;
 import io.sluicemq.broker.eventloop.QueueProxy;
@@ -152,7 +153,8 @@ final class PublishWriter {
             memory.release(chargedBytes);
             session.input().adjust(-memoryBytes);
             endStep(completion);
-        }, route.queues(), session.admission(), journaled);
+        }, route.queues(), session.admission(), journaled,
+                journaled ? new Growth(session.application(), memoryBytes) : null);
     }
 
     /** Returns the position, or {@link BrokerJournal#NONE} if the journal is full. The confirm waits for the sync. */

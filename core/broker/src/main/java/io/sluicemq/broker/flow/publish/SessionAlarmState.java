@@ -28,6 +28,8 @@ import org.jspecify.annotations.Nullable;
 @LoopOwned
 public final class SessionAlarmState {
 
+    static final String WAITING_WRITES_REASON = "writes in flight need the free disk space";
+
     private static final long TRANSACTION_TIMEOUT_NANOS = TimeUnit.SECONDS.toNanos(10);
 
     private final LoopStorage storage;
@@ -53,6 +55,7 @@ public final class SessionAlarmState {
 
     private long bufferedBytes;
     private boolean blocked;
+    private boolean awaitsWrites;
     private boolean closed;
     private final OneShotTimer transactionTimeout;
 
@@ -158,15 +161,39 @@ public final class SessionAlarmState {
     public @Nullable BlockedReason block(RoutingResult target, boolean persistent) {
         if (!(alarmFor(target, persistent) instanceof String reason) || target.size() == 0 || closed
                 || (listener.requestsTimeOut() && !exceedsDiskShareOfUser(target, persistent))) {
-            return null;
+            return blockForWaitingWrites(target, persistent);
         }
         if (memory.isMostlyParked() && !alarms.hasDiskAlarm() && !exceedsDiskShare(target, persistent)
                 && !target.exceedsMemoryShare()) {
-            return null; // parked publishes would wait for their own memory, which only a queue can page out
+            // Parked publishes would wait for their own memory, which only a queue can page out.
+            return blockForWaitingWrites(target, persistent);
         }
         track(target, persistent);
         return new BlockedReason("", spec.virtualHost(), reason,
                 target.prefersPause() ? UncooperativeProducerAction.PAUSE : UncooperativeProducerAction.REJECT);
+    }
+
+    /** No sample of the disk includes the admitted writes that wait for the journal, so they have a limit of their own. */
+    boolean exceedsWaitingWrites(RoutingResult target, boolean persistent) {
+        return storage.journalBackpressure().isBehind() && target.isJournaled(persistent) && !closed
+                && storage.journalBackpressure().exceedsShareOf(storage.disk().maxWaitingBytes(),
+                        session.application());
+    }
+
+    /** Returns null unless a request must wait for earlier writes, after which the session's line is tested again. */
+    public @Nullable BlockedReason blockForWaitingWrites(RoutingResult target, boolean persistent) {
+        if (!exceedsWaitingWrites(target, persistent)) {
+            return null;
+        }
+        if (!awaitsWrites) {
+            awaitsWrites = true;
+            storage.journalBackpressure().afterWaitingWrites(() -> {
+                awaitsWrites = false;
+                session.admission().retryBlocked();
+            });
+        }
+        return new BlockedReason("", spec.virtualHost(), WAITING_WRITES_REASON,
+                UncooperativeProducerAction.PAUSE);
     }
 
     /** A client whose requests time out is stopped by its credit. This is the limit for one that ignores it. */

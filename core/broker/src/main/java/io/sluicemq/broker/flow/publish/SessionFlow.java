@@ -190,6 +190,10 @@ public final class SessionFlow implements ConnectionPermit.Session, InputBudget.
         return owner.transactions();
     }
 
+    public Holder application() {
+        return holder.enclosing(Holder.Kind.APPLICATION);
+    }
+
     public Share share(Resource resource) {
         return memory.budget().of(resource).share(holder);
     }

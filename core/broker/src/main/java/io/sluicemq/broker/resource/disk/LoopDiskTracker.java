@@ -23,6 +23,7 @@ public final class LoopDiskTracker {
     private static final int RESERVE_DIVISOR = 16;
 
     private static final int HEADER_LOAN_DIVISOR = 64;
+    private static final int MIN_WAITING_DIVISOR = 256;
     private static final int MOVED_DIVISOR = 16;
     private static final double MAX_KEPT_PART = 0.875;
 
@@ -114,6 +115,13 @@ public final class LoopDiskTracker {
     /** Returns the journal's free capacity at the last sample. */
     public long freeBytes() {
         return shares.freeBytes();
+    }
+
+    /** Returns the space for this loop's writes that are admitted, but not yet in the journal. Records add overhead. */
+    public long maxWaitingBytes() {
+        return shares.capacityBytes() == 0
+                ? Long.MAX_VALUE
+                : Math.max(shares.freeBytes() / 2, shares.capacityBytes() / MIN_WAITING_DIVISOR) / loopCount;
     }
 
     /** A user at its limit must not gain space by opening another connection. */
