@@ -1,5 +1,8 @@
 package io.sluicemq.broker.engine;
 
+import static io.sluicemq.broker.engine.TestBroker.message;
+import static org.assertj.core.api.Assertions.assertThat;
+
 import io.sluicemq.api.Completion;
 import io.sluicemq.api.auth.UserAccess;
 import io.sluicemq.api.auth.UserPrincipal;
@@ -31,9 +34,6 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.EnumSource;
 import org.junit.jupiter.params.provider.ValueSource;
-
-import static io.sluicemq.broker.engine.TestBroker.message;
-import static org.assertj.core.api.Assertions.assertThat;
 
 /** Workers that send drain a full disk, and no client grows by consuming. */
 class WorkerLoanTest {
