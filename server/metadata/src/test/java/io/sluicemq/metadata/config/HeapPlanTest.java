@@ -17,7 +17,7 @@ class HeapPlanTest {
         long sum = memory.limits().maxUsedBytes();
         for (ResourceUsage each : memory.resources().usage()) {
             sum += switch (each.resource()) {
-                case MESSAGE_MEMORY, BLOCKED_PUBLISH_DISK -> 0; // counted above; journal space
+                case MESSAGE_MEMORY, BLOCKED_PUBLISH_DISK, WORKER_DISK -> 0; // counted above; journal space
                 case TOPOLOGY_MEMORY -> plan.topologyBytes();
                 case CONNECTION_MEMORY -> plan.connectionBytes();
                 case SEARCH_INDEX_MEMORY -> {
@@ -26,7 +26,7 @@ class HeapPlanTest {
                 }
                 case DUPLICATE_IDS, PRODUCER_SEQUENCES -> each.capacity();
                 case INPUT_MEMORY, XA_MEMORY, TRANSACTION_MEMORY, UNACKNOWLEDGED_MEMORY, DELIVERY_STATE_MEMORY,
-                        PREFETCH_RESERVE,
+                        PREFETCH_RESERVE, WORKER_MEMORY,
                         CONVERSION_MEMORY -> {
                     assertThat(each.capacity()).isLessThan(plan.messageBytes());
                     yield 0; // a part of message memory
