@@ -62,7 +62,7 @@ class ClientNameRulesTest {
             new Uses("Amqp091Handshake", 7, QPID, ANY),
             new Uses("ChannelConsumeHandler", 14, CELERY, QPID),
             new Uses("ChannelProducer", 2, FLOW, QPID),
-            new Uses("ChannelPublishHandler", 1, QPID),
+            new Uses("ChannelPublishHandler", 2, QPID),
             new Uses("ChannelTopologyHandler", 2, QPID),
             new Uses("PublishMetadata", 7, QPID),
             new Uses("QpidRedeclarations", 3, QPID),
