@@ -36,7 +36,8 @@ class LargeTransactedReceiveTest {
                     .connect(new ContractDriver.Settings(server.amqpPort(), "guest", "guest", "c", false))
                     .expectFailure();
             try {
-                assertThat(receiveUntilError(client, connection)).hasStackTraceContaining("limits.message-memory");
+                assertThat(receiveUntilError(client, connection, channel))
+                        .hasStackTraceContaining("limits.message-memory");
             } finally {
                 connection.close();
             }
@@ -90,16 +91,19 @@ class LargeTransactedReceiveTest {
         return channel;
     }
 
-    private static Exception receiveUntilError(ContractClient client, ContractConnection connection) throws Exception {
+    private static Exception receiveUntilError(ContractClient client, ContractConnection connection, Channel admin)
+            throws Exception {
         JmsContractSession session = (JmsContractSession) connection.session(ContractSession.AckMode.TRANSACTED);
         MessageConsumer consumer = session.jms
                 .createConsumer(session.resolve(new ContractDestination(ContractDestination.Kind.QUEUE, "q", null)));
         int received = 0;
         try {
             // The last receive runs out if the client does not report the end of its consumer.
-            while (consumer.receive(ShortWait.millis(15_000)) != null) {
-                assertThat(++received).isLessThan(COUNT);
-            }
+            do {
+                while (consumer.receive(ShortWait.millis(15_000)) != null) {
+                    assertThat(++received).isLessThan(COUNT);
+                }
+            } while (admin.consumerCount("q") > 0);
         } catch (JMSException e) {
             if ((e + " " + e.getCause()).contains("unacknowledged")) {
                 return e;
