@@ -39,7 +39,7 @@ public record SiteState(Role role, long lineage, long incarnation, long successo
         STANDBY
     }
 
-    /** What an incarnation that has lost data must still renew, because others remember the lost part. */
+    /** The state that must still be renewed after a data loss, because peers remember the lost part. */
     public enum Renewal {
         /** Transfer sequences, stream offsets and placements. */
         ALL,

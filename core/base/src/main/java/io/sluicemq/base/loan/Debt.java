@@ -4,7 +4,7 @@ import io.sluicemq.base.resource.Holder;
 import io.sluicemq.base.resource.ResourceLedger;
 import io.sluicemq.base.resource.Share;
 
-/** What one borrower owes to the two halves of one reserve. Guarded by the {@link WorkerReserve}. */
+/** The bytes that one borrower owes to the two halves of one reserve. Guarded by the {@link WorkerReserve}. */
 final class Debt {
 
     /**

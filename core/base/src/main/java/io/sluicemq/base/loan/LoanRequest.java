@@ -4,7 +4,7 @@ import io.sluicemq.base.resource.Holder;
 import java.util.List;
 
 /**
- * What a send needs in order to pass an alarm.
+ * The loan that a send needs in order to pass an alarm.
  *
  * @param sizeBytes the size of its messages, which is compared with the size of the application's deliveries
  * @param options the loans of which any one suffices, in the order of preference

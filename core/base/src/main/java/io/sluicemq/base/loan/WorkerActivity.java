@@ -7,7 +7,7 @@ import java.util.concurrent.atomic.LongAdder;
 import org.jspecify.annotations.Nullable;
 
 /**
- * What the consumers of one application hold and have removed, in bytes. Thread-safe; the methods that run for each
+ * The unacknowledged and removed bytes of one application's consumers. Thread-safe; the methods that run for each
  * message take no lock.
  */
 public final class WorkerActivity {

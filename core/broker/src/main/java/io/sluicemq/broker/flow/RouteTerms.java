@@ -5,7 +5,7 @@ import io.sluicemq.api.producer.UnroutableHandler;
 import java.util.List;
 
 /**
- * What a waiting message needs besides its content to be routed again. Consecutive messages share one instance.
+ * The context, besides its content, for routing a waiting message again. Consecutive messages share one instance.
  *
  * @param version that of the {@link RouteChanges} before the message was routed
  * @param hiddenKeys its BCC keys, which routing removes from it

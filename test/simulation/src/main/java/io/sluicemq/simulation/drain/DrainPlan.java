@@ -12,7 +12,7 @@ import org.jspecify.annotations.Nullable;
  */
 record DrainPlan(int brokers, int loops, int memoryBytes, boolean restarts, boolean fansOut, List<Tenant> tenants) {
 
-    /** What stops the outside producers of a tenant. */
+    /** The limit that blocks the outside producers of a tenant. */
     enum Limit {
         /** The shares of the disk. */
         DISK,
@@ -83,7 +83,7 @@ record DrainPlan(int brokers, int loops, int memoryBytes, boolean restarts, bool
         IRREVOCABLE_CREDIT
     }
 
-    /** What a worker does with the first delivery of each job. */
+    /** The action of a worker on the first delivery of each job. */
     enum Retry {
         NONE,
         /** It rejects the job, which returns through a queue with a time to live. */

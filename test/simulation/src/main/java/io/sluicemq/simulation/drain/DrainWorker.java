@@ -29,7 +29,7 @@ final class DrainWorker implements ConsumerTarget {
     private static final int MAX_CONCURRENT_JOBS = 16;
     private static final int SMALL_BODY_BYTES = 100;
 
-    /** What the broker counts for a message in addition to its body, at most. */
+    /** The maximum overhead that the broker counts for a message in addition to its body. */
     private static final int OVERHEAD_BYTES = Message.OVERHEAD_BYTES + 16;
 
     private record Received(Delivery delivery, DrainJob job) {}

@@ -9,7 +9,7 @@ import io.sluicemq.broker.resource.container.MessageContainer;
 import io.sluicemq.broker.resource.disk.LoopDiskTracker;
 import org.jspecify.annotations.Nullable;
 
-/** What a reroute adds to the memory and the disk space that its original frees. */
+/** The memory and disk space that a reroute needs beyond the amount that its original frees. */
 enum NetGrowth {
     /** It is a move, and the copy is no larger. */
     NONE,

@@ -78,7 +78,7 @@ final class RerouteRequest extends MessageAdmissionRequest {
     /** The queue of the workers if a stored message enters or leaves their retry queue, and otherwise null. */
     private final @Nullable Queue workQueue;
 
-    /** What it would borrow from the {@link RetryLoans}. */
+    /** The amount that the reroute would borrow from the {@link RetryLoans}. */
     private int loanBytes;
     private boolean borrows;
 

@@ -6,7 +6,7 @@ import io.sluicemq.broker.resource.capacity.CapacityAccount;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
-/** What differs between a dead letter, a deferred message and a due message. The kind of its queue selects one. */
+/** The rules specific to dead letters, deferred messages or due messages. The source queue selects one. */
 sealed interface SourceKind permits DeadLetterSource, DeferredSource, DueSource {
 
     /** Makes the copy, and passes it to the {@link DeadLetterRouter} with its exchange or its queue. */
