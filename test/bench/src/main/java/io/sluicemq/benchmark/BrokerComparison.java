@@ -21,6 +21,7 @@ import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.atomic.AtomicReference;
 import picocli.CommandLine;
 import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.ParameterException;
@@ -55,6 +56,9 @@ public final class BrokerComparison implements Callable<Integer> {
 
     @Option(names = {"-h", "--help"}, usageHelp = true, description = "Show this help message and exit.")
     private boolean help;
+
+    @Mixin
+    private SampleFileOption samples;
 
     @Option(
             names = "--peers",
@@ -99,12 +103,6 @@ public final class BrokerComparison implements Callable<Integer> {
             description = "Parent of the data directories (default: the system temporary directory).",
             defaultValue = "${sys:java.io.tmpdir}")
     private Path directory;
-
-    @Option(
-            names = "--report",
-            paramLabel = "DIR",
-            description = "Add the results to DIR/results.json, and write report.md and SVG charts from it.")
-    private Path reportDirectory;
 
     @Option(
             names = "--baseline",
@@ -314,7 +312,6 @@ public final class BrokerComparison implements Callable<Integer> {
         }
         print(runs + " runs, about " + Math.ceilDiv(runs * (warmup + seconds + RUN_OVERHEAD_SECONDS), 60) + " minutes");
         MachineInfo.busy().ifPresent(this::print);
-        var published = reportDirectory == null ? null : new ComparisonReportDirectory(reportDirectory);
         String machine = MachineInfo.description() + "; " + MachineInfo.disk(directory) + ".";
         for (int round = 0; round < rounds; round++) {
             for (BenchmarkScenario scenario : scenarios) {
@@ -326,23 +323,19 @@ public final class BrokerComparison implements Callable<Integer> {
                     if (interrupted) {
                         return;
                     }
-                    List<BenchmarkMeasurement> measurements = found.get(scenario).get(peer);
-                    measurements.add(measurement);
+                    found.get(scenario).get(peer).add(measurement);
                     printResult(round, scenario, peer, measurement);
-                    if (published != null) {
-                        published.put(scenario, new ScenarioResult(peer.name(), peer.details(), measurements),
-                                conditions(measurements.size(), machine));
-                    }
+                    samples.add(BenchmarkSample.of(scenario.label(), peer, measurement));
                 }
             }
         }
         print("");
-        print(conditions(rounds, machine));
+        print(conditions(machine));
         found.forEach(this::printTable);
     }
 
-    private String conditions(int measuredRounds, String machine) {
-        return (measuredRounds == 1 ? "One round" : "Medians of " + measuredRounds + " rounds") + " of " + seconds
+    private String conditions(String machine) {
+        return (rounds == 1 ? "One round" : "Medians of " + rounds + " rounds") + " of " + seconds
                 + " s after " + warmup + " s of warm-up, " + LocalDate.now(ZoneOffset.UTC) + ". " + machine;
     }
 

@@ -17,6 +17,7 @@ import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import picocli.CommandLine;
 import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 import tools.jackson.databind.JsonNode;
 
@@ -45,6 +46,9 @@ public final class ClusterCostBenchmark implements Callable<Integer> {
 
     @Option(names = {"-h", "--help"}, usageHelp = true, description = "Show this help message and exit.")
     private boolean help;
+
+    @Mixin
+    private SampleFileOption samples;
 
     @Option(names = "--seconds", paramLabel = "N", description = "Measurement duration of each load.")
     private int seconds = 6;
@@ -89,7 +93,7 @@ public final class ClusterCostBenchmark implements Callable<Integer> {
         met &= compare(own.warm, rabbitMq.warm);
         print("%nDirectly after the start, which the exit code ignores:");
         compare(own.cold, rabbitMq.cold);
-        return met ? 0 : 1;
+        return samples.exitCode(met);
     }
 
     private static boolean compare(Loads own, Loads rabbitMq) {
@@ -153,9 +157,9 @@ public final class ClusterCostBenchmark implements Callable<Integer> {
             target.prepare(sandbox);
             print("%n%s: %s", target.name(), target.details());
             BenchmarkTarget.Instance running = target.start(sandbox, BenchmarkScenario.PERSISTENT_500);
-            var loads = new Results(runLoads(sandbox, running, "cold", 0),
-                    runLoads(sandbox, running, "warm", warmupSeconds),
-                    run(sandbox, running, "5,000 in flight", BenchmarkScenario.PERSISTENT_5000.options(),
+            var loads = new Results(runLoads(sandbox, target, running, "cold", 0),
+                    runLoads(sandbox, target, running, "warm", warmupSeconds),
+                    run(sandbox, target, running, "5,000 in flight", BenchmarkScenario.PERSISTENT_5000.options(),
                             CLIENT_WARM_UP_SECONDS));
             // The data is discarded, so a clean shutdown would only take time.
             running.pids().forEach(pid -> ProcessHandle.of(pid).ifPresent(ProcessHandle::destroyForcibly));
@@ -163,18 +167,21 @@ public final class ClusterCostBenchmark implements Callable<Integer> {
         }
     }
 
-    private Loads runLoads(ProcessSandbox sandbox, BenchmarkTarget.Instance running, String state, int warmupSeconds)
+    private Loads runLoads(ProcessSandbox sandbox, BenchmarkTarget target, BenchmarkTarget.Instance running,
+            String state, int warmupSeconds)
             throws BenchmarkTargetException, InterruptedException {
         return new Loads(
-                run(sandbox, running, "1 in flight, " + state, BenchmarkScenario.PERSISTENT_1.options(),
+                run(sandbox, target, running, "1 in flight, " + state, BenchmarkScenario.PERSISTENT_1.options(),
                         warmupSeconds * 2 / 3),
-                run(sandbox, running, "500 in flight, " + state, BenchmarkScenario.PERSISTENT_500.options(),
+                run(sandbox, target, running, "500 in flight, " + state, BenchmarkScenario.PERSISTENT_500.options(),
                         warmupSeconds / 3),
-                run(sandbox, running, "2,000 per second, " + state, BenchmarkScenario.PERSISTENT_PACED.options(),
+                run(sandbox, target, running, "2,000 per second, " + state,
+                        BenchmarkScenario.PERSISTENT_PACED.options(),
                         Math.max(CLIENT_WARM_UP_SECONDS, warmupSeconds / 5)));
     }
 
-    private JsonNode run(ProcessSandbox sandbox, BenchmarkTarget.Instance running, String name, List<String> options,
+    private JsonNode run(ProcessSandbox sandbox, BenchmarkTarget target, BenchmarkTarget.Instance running, String name,
+            List<String> options,
             int warmupSeconds) throws BenchmarkTargetException, InterruptedException {
         var timing = new BenchmarkDuration(warmupSeconds, seconds);
         JsonNode result = LoadGeneratorProcess.json(
@@ -189,6 +196,7 @@ public final class ClusterCostBenchmark implements Callable<Integer> {
                 || value(result, "/confirmed") == 0) {
             throw new BenchmarkTargetException("the load '" + name + "' failed: " + result.path("problem"));
         }
+        samples.add(BenchmarkSample.of(name, target, BenchmarkMeasurement.of(result)));
         return result;
     }
 

@@ -24,6 +24,7 @@ import java.util.stream.LongStream;
 import org.HdrHistogram.Histogram;
 import picocli.CommandLine;
 import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
@@ -46,6 +47,9 @@ public final class ClusterLoadBenchmark implements Callable<Integer> {
 
     @Option(names = {"-h", "--help"}, usageHelp = true, description = "Show this help message and exit.")
     private boolean help;
+
+    @Mixin
+    private SampleFileOption samples;
 
     @Parameters(paramLabel = "SCENARIO",
             description = "connections, or paging, which needs SLUICEMQ_JAVA_OPTS=-Xmx256m.")
@@ -82,7 +86,7 @@ public final class ClusterLoadBenchmark implements Callable<Integer> {
             Runtime.getRuntime().addShutdownHook(new Thread(sandbox::close));
             target.prepareCluster(sandbox);
             var cluster = BenchmarkCluster.withTls(sandbox, target.launcher(), false);
-            return (scenario == Scenario.CONNECTIONS ? reconnect(cluster) : page(cluster)) ? 0 : 1;
+            return samples.exitCode(scenario == Scenario.CONNECTIONS ? reconnect(cluster) : page(cluster));
         }
     }
 
@@ -121,6 +125,9 @@ public final class ClusterLoadBenchmark implements Callable<Integer> {
             millis[round] = TimeUnit.NANOSECONDS.toMillis(lastBack.get() - firstClosed.get());
             System.out.printf("%,d connections back after %,d ms, with %,d failed attempts%n", connections,
                     millis[round], failed.get());
+            samples.add(
+                    BenchmarkSample.ofOutage("Transfer with " + ComparisonReport.number(connections) + " connections",
+                            SluiceMqClusterTarget.NAME, FailoverBenchmark.OWN_SETTINGS, millis[round]));
         }
         System.out.printf("Median: %,d ms (target 1,500)%n", median(millis));
         return median(millis) <= 1_500;

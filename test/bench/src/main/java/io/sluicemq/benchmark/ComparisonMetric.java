@@ -1,51 +1,39 @@
 package io.sluicemq.benchmark;
 
-import java.util.function.ToDoubleFunction;
-
-/** The columns of a published comparison. */
+/** The columns of the performance page. */
 enum ComparisonMetric {
-    /** The lower of the confirmed and consumed rates, because a growing backlog is not sustainable. */
-    RATE("Messages/s", each -> each.confirmedPerSecond() == 0
-            ? each.consumedPerSecond()
-            : Math.min(each.confirmedPerSecond(), each.consumedPerSecond())),
-    CPU("CPU µs/message", BenchmarkMeasurement::brokerCpuMicros),
-    P50("p50 ms", BenchmarkMeasurement::p50Millis),
-    P99("p99 ms", BenchmarkMeasurement::p99Millis),
-    MEMORY("Resident MiB", each -> each.brokerRssBytes() / (1 << 20));
+    RATE("Messages/s"),
+    P50("p50 (ms)"),
+    P99("p99 (ms)"),
+    CPU("CPU (µs/message)"),
+    MEMORY("Memory (MiB)"),
+    OUTAGE("Outage (ms)");
 
-    private final String heading;
-    private final ToDoubleFunction<BenchmarkMeasurement> value;
+    /** Two brokers that both follow a fixed schedule still differ by a few messages per second. */
+    static final int TOLERANCE_PERCENT = 2;
 
-    ComparisonMetric(String heading, ToDoubleFunction<BenchmarkMeasurement> value) {
+    final String heading;
+
+    ComparisonMetric(String heading) {
         this.heading = heading;
-        this.value = value;
     }
 
-    String heading() {
-        return heading;
+    boolean isHigherBetter() {
+        return this == RATE;
     }
 
-    double median(ScenarioResult result) {
-        return result.median(value);
+    /** Returns whether the value is better than the other one by more than the tolerance. */
+    boolean isBetter(double value, double other) {
+        double factor = 1 + TOLERANCE_PERCENT / 100.0;
+        return isHigherBetter() ? value > other * factor : value * factor < other;
     }
 
-    String format(ScenarioResult result) {
-        return format(median(result));
-    }
-
-    /** Appends the lowest and highest value of the rounds, unless they look the same. */
-    String formatWithRange(ScenarioResult result) {
-        String min = format(result.min(value));
-        String max = format(result.max(value));
-        return min.equals(max) ? format(result) : format(result) + " (" + min + "–" + max + ")";
-    }
-
-    private String format(double number) {
-        if (number == 0) {
-            return "-";
+    String format(double value) {
+        if (Double.isInfinite(value)) {
+            return "timeout";
         }
-        return this == RATE || this == MEMORY || number >= 100
-                ? ComparisonReport.number(number)
-                : ComparisonReport.decimal(number);
+        return this == RATE || this == MEMORY || this == OUTAGE || value >= 100
+                ? ComparisonReport.number(value)
+                : ComparisonReport.decimal(value);
     }
 }

@@ -29,6 +29,7 @@ import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.Predicate;
 import picocli.CommandLine;
 import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 
 /**
@@ -43,6 +44,8 @@ import picocli.CommandLine.Option;
         description = "Measure failovers with default settings and TLS between the nodes. Use an idle machine.",
         footer = {"", "Exit code: 1 if a median exceeds its target; 2 on usage errors."})
 public final class FailoverBenchmark implements Callable<Integer> {
+    static final String OWN_SETTINGS = "default settings, TLS between the nodes";
+
     private static final Duration TIMEOUT = Duration.ofMinutes(2);
     private static final Duration SETTLE_TIME = Duration.ofSeconds(1);
     /** Longer than RabbitMQ needs to act on SIGTERM. */
@@ -73,6 +76,9 @@ public final class FailoverBenchmark implements Callable<Integer> {
 
     @Option(names = {"-h", "--help"}, usageHelp = true, description = "Show this help message and exit.")
     private boolean help;
+
+    @Mixin
+    private SampleFileOption samples;
 
     @Option(names = "--rows", split = ",", paramLabel = "ROW", description = "Any of ${COMPLETION-CANDIDATES}.")
     private List<Row> rows = List.copyOf(EnumSet.range(Row.TRANSFER, Row.PARTITION));
@@ -124,7 +130,7 @@ public final class FailoverBenchmark implements Callable<Integer> {
         measureOnOneCluster(EnumSet.range(Row.TRANSFER, Row.QUEUES));
         measureOnOneCluster(EnumSet.of(Row.PARTITION));
         measureOnOneCluster(EnumSet.of(Row.BACKLOG));
-        return missed ? 1 : 0;
+        return samples.exitCode(!missed);
     }
 
     private void measureRabbitMq() throws Exception {
@@ -175,6 +181,9 @@ public final class FailoverBenchmark implements Callable<Integer> {
                     clients.add(new FailoverClient(cluster::port, (leader + n) % BenchmarkCluster.NODES, false));
                 }
                 millis[i] = sample(cluster, row, leader, clients);
+                samples.add(BenchmarkSample.ofOutage(row.name().toLowerCase(Locale.ROOT),
+                        rabbitMq ? "rabbitmq" : SluiceMqClusterTarget.NAME,
+                        rabbitMq ? "a quorum queue, default settings, no TLS" : OWN_SETTINGS, millis[i]));
                 failedAttempts += clients.stream().mapToInt(FailoverClient::failedAttempts).sum();
             } finally {
                 for (FailoverClient client : clients) {

@@ -17,6 +17,7 @@ import java.util.concurrent.TimeoutException;
 import java.util.stream.Stream;
 import picocli.CommandLine;
 import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.ParameterException;
@@ -49,6 +50,9 @@ public final class IsolationBenchmark implements Callable<Integer> {
     @Option(names = {"-h", "--help"}, usageHelp = true, description = "Show this help message and exit.")
     private boolean help;
 
+    @Mixin
+    private SampleFileOption samples;
+
     @Option(names = "--peers", paramLabel = "NAME", split = ",", defaultValue = "sluicemq,rabbitmq,artemis",
             description = "Comma-separated brokers (default: ${DEFAULT-VALUE}).")
     private List<Peer> peers;
@@ -68,10 +72,6 @@ public final class IsolationBenchmark implements Callable<Integer> {
     @Option(names = "--dir", paramLabel = "DIR", defaultValue = "${env:SLUICEMQ_SMALL_DISK}",
             description = "A file system of at most 4 GiB, which the benchmark fills (default: a new one of 1 GiB).")
     private Path disk;
-
-    @Option(names = "--report", paramLabel = "DIR", defaultValue = "${sys:sluicemq.checkout:-.}/target/isolation",
-            description = "Where to write isolation.md and isolation.svg (default: target/isolation).")
-    private Path reportDirectory;
 
     private final IsolationReport report = new IsolationReport();
 
@@ -104,10 +104,7 @@ public final class IsolationBenchmark implements Callable<Integer> {
                 exitCode = CommandLine.ExitCode.SOFTWARE;
             }
         }
-        String text = report.table() + "\n- " + String.join("\n- ", conditions) + "\n";
-        Files.writeString(Files.createDirectories(reportDirectory).resolve("isolation.md"), text);
-        Files.writeString(reportDirectory.resolve("isolation.svg"), report.svg(RATE));
-        System.out.print(text);
+        System.out.println(report.table() + "\n- " + String.join("\n- ", conditions));
         return exitCode;
     }
 
@@ -140,7 +137,7 @@ public final class IsolationBenchmark implements Callable<Integer> {
                 warmUp(broker, RATE, warmup / 3);
                 boolean blocked = false;
                 while (remaining.hasNext() && !blocked) {
-                    blocked = measure(target.name(), broker, remaining.next()).isBlocked();
+                    blocked = measure(target, broker, remaining.next()).isBlocked();
                 }
             }
         }
@@ -153,7 +150,8 @@ public final class IsolationBenchmark implements Callable<Integer> {
         }
     }
 
-    private IsolationBystander.Result measure(String peer, IsolationEndpoint broker, IsolationScenario scenario)
+    private IsolationBystander.Result measure(IsolationTarget target, IsolationEndpoint broker,
+            IsolationScenario scenario)
             throws BenchmarkTargetException, JMSException, IOException, TimeoutException, InterruptedException {
         try (var bystander = new IsolationBystander(broker, "bystander-" + scenario, RATE, seconds);
                 ProcessSandbox clients = closedAtExit(new ProcessSandbox())) {
@@ -164,8 +162,10 @@ public final class IsolationBenchmark implements Callable<Integer> {
             long start = System.nanoTime();
             IsolationBystander.Result result = bystander.measure();
             String load = scenario.describeLoad(before, operations(clients), (System.nanoTime() - start) / 1e9);
-            System.err.print(report.add(scenario, peer, result,
-                    ProcessSandbox.isListening(broker.port()) ? load : load + "; the broker stopped"));
+            String note = ProcessSandbox.isListening(broker.port()) ? load : load + "; the broker stopped";
+            System.err.print(report.add(scenario, target.name(), result, note));
+            samples.add(new BenchmarkSample(scenario.title, target.name(), target.version(),
+                    Map.of(ComparisonMetric.RATE, result.rate(), ComparisonMetric.P99, result.p99Millis()), note));
             return result;
         }
     }

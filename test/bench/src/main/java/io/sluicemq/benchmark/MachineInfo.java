@@ -74,6 +74,27 @@ final class MachineInfo {
         System.out.println("the brokers have not become idle; the next sample will be unreliable");
     }
 
+    /**
+     * Waits until the whole machine uses less than a third of a core, and returns false after 15 seconds. Unlike the load
+     * average, this does not include a benchmark that has just ended.
+     */
+    static boolean awaitIdleMachine() throws IOException, InterruptedException {
+        for (int i = 0; i < MAX_IDLE_PERIODS; i++) {
+            Duration before = machineCpuTime();
+            Thread.sleep(IDLE_PERIOD);
+            if (machineCpuTime().minus(before).compareTo(IDLE_PERIOD.dividedBy(3)) < 0) {
+                return true;
+            }
+        }
+        return false;
+    }
+
+    /** Sums the user, nice and system times of Linux, whose unit is 10 ms. */
+    private static Duration machineCpuTime() throws IOException {
+        String[] fields = Files.readAllLines(Path.of("/proc/stat")).getFirst().split(" +");
+        return Duration.ofMillis(10 * Arrays.stream(fields, 1, 4).mapToLong(Long::parseLong).sum());
+    }
+
     private static Duration cpuTime() {
         return Stream.concat(Stream.of(ProcessHandle.current()), ProcessHandle.current().descendants())
                 .flatMap(process -> process.info().totalCpuDuration().stream())

@@ -2,15 +2,9 @@ package io.sluicemq.benchmark;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import java.nio.file.Files;
-import java.nio.file.Path;
 import java.util.Arrays;
 import java.util.List;
-import java.util.stream.Stream;
-import javax.xml.parsers.DocumentBuilderFactory;
 import org.junit.jupiter.api.Test;
-import org.junit.jupiter.api.io.TempDir;
-import org.w3c.dom.Element;
 
 class ComparisonReportTest {
 
@@ -67,27 +61,6 @@ class ComparisonReportTest {
     @Test
     void shouldUseFirstRowAsBaselineWithoutSluiceMq() {
         assertThat(ComparisonReport.text(List.of(rabbit, brokerJ)).lines().toList().get(2)).contains("  0.44  ");
-    }
-
-    @Test
-    void shouldAddInvocationsToOneReport(@TempDir Path directory) throws Exception {
-        var first = new ComparisonReportDirectory(directory);
-        first.put(BenchmarkScenario.CONFIRM_500, result("sluicemq", 99, 1), "Superseded.");
-        first.put(BenchmarkScenario.CONFIRM_500, rabbit, "First.");
-        var second = new ComparisonReportDirectory(directory);
-        second.put(BenchmarkScenario.CONFIRM_500, ours, "Second.");
-        second.put(BenchmarkScenario.PACED,
-                new ScenarioResult("broker-j", "9.2.1", List.of(BenchmarkMeasurement.failed("no port"))), "Second.");
-
-        assertThat(Files.readString(directory.resolve("report.md")))
-                .contains("| sluicemq | 100,000 (90,000–110,000) | 6.00 | 1.25 | 3.25 | 64 |\n| rabbitmq | 45,000 (")
-                .contains("(confirm-500.svg)", "First.", "A round of broker-j failed: no port", "- broker-j: 9.2.1")
-                .doesNotContain("Superseded.", "paced.svg");
-        var bars = DocumentBuilderFactory.newInstance().newDocumentBuilder()
-                .parse(directory.resolve("confirm-500.svg").toFile())
-                .getElementsByTagName("rect");
-        assertThat(Stream.of(0, 1).map(row -> ((Element) bars.item(row)).getAttribute("width")))
-                .containsExactly("112", "51");
     }
 
     @Test

@@ -30,7 +30,5 @@ class IsolationReportTest {
                 | Alone | artemis | 100 | 198.0 | none |
                 | Abandoned queue | sluicemq | 0 | timeout | 10 MiB stored |
                 """);
-        assertThat(report.svg(100)).containsSubsequence("Alone", ">198.0<", "width=\"0\"", "width=\"240\"",
-                ">timeout<");
     }
 }

@@ -1,0 +1,175 @@
+package io.sluicemq.benchmark;
+
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.EnumMap;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.stream.Collectors;
+import tools.jackson.databind.json.JsonMapper;
+
+/** Stores the results of each section, and renders them as the performance page, its charts and the README's figures. */
+final class PerformancePage {
+    static final String PAGE = "docs/reference/performance.md";
+    static final String README_START = "<!-- test/run performance generates the rest of this section. -->\n";
+
+    private static final String INTRODUCTION = """
+            # Performance
+
+            `test/run performance` generates this page. [Benchmark methods](benchmarks.md) describes the loads and further benchmarks, and
+            [Size a broker](../guides/sizing.md) applies the results.
+
+            All brokers and clients shared one machine, without a network. The measurements are short, and a repetition on a small virtual machine can differ by half.
+            A figure with a range is the median of several samples; any other is one sample. [Measure your own load](../guides/bench.md) before you rely on one.
+
+            A rate is the lower of the confirmed and consumed rates, and a latency lasts from the send to the delivery. The CPU time and the peak resident memory are the
+            broker's. Each group of bars has its own scale.""";
+
+    /** What all sections of a page have in common. */
+    record RunConditions(String date, String build, String machine, String disk) {}
+
+    /** @param problems sentences that state why the samples are incomplete or unreliable */
+    record SectionResult(RunConditions conditions, List<String> commands, List<String> problems,
+            List<BenchmarkSample> samples) {}
+
+    private final Path root;
+    private final Map<PerformanceSection, SectionResult> results = new EnumMap<>(PerformanceSection.class);
+
+    /** Loads the stored results of a checkout. */
+    PerformancePage(Path root) {
+        this.root = root;
+        for (PerformanceSection section : PerformanceSection.values()) {
+            if (Files.exists(file(section, "json"))) {
+                results.put(section, JsonMapper.shared().readValue(file(section, "json"), SectionResult.class));
+            }
+        }
+    }
+
+    private Path file(PerformanceSection section, String extension) {
+        return root.resolve("docs/performance/" + section + "." + extension);
+    }
+
+    /**
+     * Discards the results of the sections that are about to be measured, and returns the conditions of their run.
+     *
+     * @throws BenchmarkTargetException if another section is from another day, version or machine; nothing is discarded
+     */
+    RunConditions begin(List<PerformanceSection> sections, RunConditions current)
+            throws BenchmarkTargetException, IOException {
+        RunConditions kept = results.keySet().stream().filter(section -> !sections.contains(section))
+                .map(section -> results.get(section).conditions()).findFirst().orElse(current);
+        // The description of the disk includes a measurement, which never repeats.
+        if (!kept.equals(new RunConditions(current.date(), current.build(), current.machine(), kept.disk()))) {
+            throw new BenchmarkTargetException("the other sections are from another run (%s, %s, %s); measure all"
+                    .formatted(kept.date(), kept.build(), kept.machine()));
+        }
+        for (PerformanceSection section : sections) {
+            results.remove(section);
+            Files.deleteIfExists(file(section, "json"));
+            Files.deleteIfExists(file(section, "svg"));
+        }
+        return kept;
+    }
+
+    void store(PerformanceSection section, SectionResult result) throws IOException {
+        results.put(section, result);
+        write(file(section, "json"),
+                JsonMapper.shared().writerWithDefaultPrettyPrinter().writeValueAsString(result) + "\n");
+    }
+
+    void write() throws IOException {
+        for (var file : render().entrySet()) {
+            write(file.getKey(), file.getValue());
+        }
+    }
+
+    private static void write(Path file, String content) throws IOException {
+        Files.createDirectories(file.getParent());
+        Files.writeString(file, content);
+    }
+
+    /** Returns the contents of the generated files. */
+    Map<Path, String> render() throws IOException {
+        Map<Path, String> files = new LinkedHashMap<>();
+        List<String> paragraphs = new ArrayList<>(List.of(INTRODUCTION));
+        results.values().stream().map(SectionResult::conditions).distinct().forEach(run -> paragraphs.add(
+                "The run measured %s on %s.\nMachine: %s; %s.".formatted(run.build(), run.date(), run.machine(),
+                        run.disk())));
+        List<String> losses = new ArrayList<>();
+        for (PerformanceSection section : PerformanceSection.values()) {
+            paragraphs.addAll(List.of("## " + section.title, section.introduction));
+            SectionResult result = results.get(section);
+            if (result == null) {
+                paragraphs.add("**This section has not been measured.**");
+                continue;
+            }
+            result.problems().forEach(problem -> paragraphs.add("**" + problem + "**"));
+            if (!result.samples().isEmpty()) {
+                var table = new PerformanceTable(result.samples());
+                files.put(file(section, "svg"), ComparisonChart.svg(section.title, table));
+                paragraphs.add("![Bar charts of the table below](../performance/" + section + ".svg)");
+                paragraphs.addAll(List.of(table.markdown(), sources(section, result)));
+                table.losses()
+                        .forEach(loss -> losses.add("| [%s](#%s) | %s |".formatted(section.title, section, loss)));
+            }
+        }
+        paragraphs.add("""
+                ## Where peers are better
+
+                This table lists every figure above in which a peer is better by more than %d%%.
+
+                | Section | Load | Peer | The peer against SluiceMQ |
+                | --- | --- | --- | --- |
+                %s""".formatted(ComparisonMetric.TOLERANCE_PERCENT, String.join("\n", losses)).strip());
+        files.put(root.resolve(PAGE), String.join("\n\n", paragraphs) + "\n");
+        files.put(root.resolve("README.md"), readme());
+        return files;
+    }
+
+    private static String sources(PerformanceSection section, SectionResult result) {
+        return result.samples().stream().map(each -> "- " + each.product() + ": " + each.details() + "\n").distinct()
+                .collect(Collectors.joining())
+                + "- The [raw results](../performance/" + section + ".json) are from "
+                + result.commands().stream().collect(Collectors.joining("`,\n  `", "`", "`."));
+    }
+
+    private String readme() throws IOException {
+        String text = Files.readString(root.resolve("README.md"));
+        int start = text.indexOf(README_START);
+        int end = text.indexOf("\n## ", start);
+        if (start < 0 || end < 0) {
+            throw new IOException("README.md needs this line before a heading: " + README_START.strip());
+        }
+        return text.substring(0, start) + README_START + """
+
+                | Persistent messages of 1 KiB | SluiceMQ | RabbitMQ | Artemis |
+                | --- | ---: | ---: | ---: |
+                """
+                + readmeRow("One broker, 500 in flight: messages per second", PerformanceSection.SINGLE_BROKER,
+                        "persistent-500", ComparisonMetric.RATE)
+                + readmeRow("Three nodes, 500 in flight: messages per second", PerformanceSection.CLUSTER,
+                        "500 in flight, warm", ComparisonMetric.RATE)
+                + readmeRow("Three nodes, one in flight: messages per second", PerformanceSection.CLUSTER,
+                        "1 in flight, warm", ComparisonMetric.RATE)
+                + readmeRow("Three nodes, 2,000 per second: p99 latency in ms", PerformanceSection.CLUSTER,
+                        "2,000 per second, warm", ComparisonMetric.P99)
+                + readmeRow("Beside an abandoned queue: messages per second, of 500", PerformanceSection.ISOLATION,
+                        IsolationScenario.ABANDONED_QUEUE.title, ComparisonMetric.RATE)
+                + text.substring(end);
+    }
+
+    /** The loads are chosen in advance, whichever broker wins them. */
+    private String readmeRow(String title, PerformanceSection section, String load, ComparisonMetric metric) {
+        var rows = new PerformanceTable(results.containsKey(section) ? results.get(section).samples() : List.of()).loads
+                .getOrDefault(PerformanceSection.titleOf(load), List.of());
+        var line = new StringBuilder("| " + title);
+        for (String product : List.of(PerformanceTable.OWN_PRODUCT, "RabbitMQ", "Artemis")) {
+            line.append(" | ").append(rows.stream().filter(row -> row.product().equals(product)).findAny()
+                    .map(row -> row.format(metric)).orElse("not measured"));
+        }
+        return line + " |\n";
+    }
+}
