@@ -75,13 +75,15 @@ jobs:
     container: *container
     steps:
       - uses: actions/checkout@v5
+        with:
+          fetch-depth: 0 # the upgrade stage builds the previous tag
       - uses: actions/setup-java@v5
         with:
           distribution: temurin
           java-version: "25"
       - uses: mamba-org/setup-micromamba@v2
-        if: matrix.stage == 'kubernetes' || matrix.stage == 'differential-wire' || matrix.stage == 'extended'
-      - run: .ci/run release --scale 4 --only ${{ matrix.stage }}
+        if: matrix.stage == 'kubernetes' || matrix.stage == 'differential-wire' || matrix.stage == 'extended' || matrix.stage == 'rabbitmq-links'
+      - run: git config --global --add safe.directory "$PWD" && .ci/run release --scale 4 --only ${{ matrix.stage }}
       - uses: actions/upload-artifact@v4
         if: always()
         with:

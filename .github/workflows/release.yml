@@ -67,6 +67,8 @@ jobs:
         --device /dev/fuse --device /dev/loop-control --device-cgroup-rule "b 7:* rw" --volume /dev:/dev
     steps:
       - uses: actions/checkout@v5
+        with:
+          fetch-depth: 0 # the upgrade stage builds the previous tag
       - uses: actions/setup-java@v5
         with:
           distribution: temurin
