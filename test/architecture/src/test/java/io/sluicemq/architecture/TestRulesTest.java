@@ -22,9 +22,8 @@ class TestRulesTest {
     private static final List<String> GOALS =
             List.of("goal-isolation", "goal-bounded-memory", "goal-durability", "goal-diagnosis", "goal-liveness");
 
-    /** A row of the README's table of scenarios. */
-    private static final Pattern EXAMPLE = Pattern.compile("(?m)^\\| .* \\| `examples/([\\w-]+)/run` \\|$");
-
+    /** A row of the table of scenarios, which unlike the other examples has a column for the client. */
+    private static final Pattern EXAMPLE = Pattern.compile("(?m)^\\| `examples/([\\w-]+)/run` \\| .* \\| .* \\|$");
     private static final Pattern REQUIREMENT = Pattern.compile("@Tag\\(\"((?:goal|example)-[\\w-]+)\"\\)");
     private static final Pattern EXCLUDED = Pattern.compile("Tag\\(\"(full|extended)\"\\)|@Disabled\\b");
     private static final Pattern TEST_METHOD = Pattern.compile("@(Test|ParameterizedTest|Property)\\b");
@@ -49,12 +48,32 @@ class TestRulesTest {
 
     @Test
     void shouldTestEveryDesignGoalAndEveryExampleInTheDefaultTier() {
-        List<String> examples = EXAMPLE.matcher(SourceTree.read(SourceTree.ROOT.resolve("README.md"))).results()
-                .map(row -> "example-" + row.group(1))
-                .toList();
+        List<String> examples =
+                EXAMPLE.matcher(SourceTree.read(SourceTree.ROOT.resolve("examples/README.md"))).results()
+                        .map(row -> "example-" + row.group(1))
+                        .toList();
         assertThat(examples).hasSizeGreaterThanOrEqualTo(5);
         assertThat(TESTS.values().stream().flatMap(TestRulesTest::requirementsInTheDefaultTier).distinct())
                 .containsExactlyInAnyOrderElementsOf(Stream.concat(GOALS.stream(), examples.stream()).toList());
+    }
+
+    @Test
+    void shouldNameExistingTestsForEveryClaimOfTheReadme() {
+        String readme = SourceTree.read(SourceTree.ROOT.resolve("README.md"));
+        String table = firstGroups("(?s)### The claims of the README(.*?)\n#",
+                SourceTree.read(SourceTree.ROOT.resolve("test/README.md"))).getFirst();
+
+        assertThat(firstGroups("\\*\\*([^*]+)\\.\\*\\*", readme)).hasSizeGreaterThan(GOALS.size())
+                .isSubsetOf(firstGroups("(?m)^\\| (.+?) \\| .*`", table));
+        assertThat(firstGroups("`(\\w+)`", table))
+                .filteredOn(name -> TESTS.keySet().stream().map(TestRulesTest::nameOf).noneMatch(name::equals))
+                .as("tests that do not exist").isEmpty();
+        assertThat(firstGroups("`test/run ([\\w-]+)", table))
+                .isSubsetOf(firstGroups("(?m)^([\\w-]+) ", SourceTree.read(SourceTree.ROOT.resolve("test/run"))));
+    }
+
+    private static List<String> firstGroups(String regex, String text) {
+        return Pattern.compile(regex).matcher(text).results().map(match -> match.group(1)).toList();
     }
 
     @Test
