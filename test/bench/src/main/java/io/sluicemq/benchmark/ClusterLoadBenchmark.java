@@ -4,20 +4,15 @@ import com.rabbitmq.client.Channel;
 import com.rabbitmq.client.Connection;
 import com.rabbitmq.client.ConnectionFactory;
 import com.rabbitmq.client.MessageProperties;
-import com.rabbitmq.client.ShutdownSignalException;
 import io.sluicemq.cli.UsageErrorHandler;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
-import java.util.ArrayList;
-import java.util.List;
 import java.util.concurrent.Callable;
-import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
 import java.util.concurrent.TimeUnit;
-import java.util.concurrent.TimeoutException;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.locks.LockSupport;
 import java.util.stream.LongStream;
@@ -64,6 +59,9 @@ public final class ClusterLoadBenchmark implements Callable<Integer> {
     @Option(names = "--repeats", paramLabel = "N", description = "Measurements, of which the median counts.")
     private int repeats = 5;
 
+    @Option(names = "--no-tls", description = "Connect the nodes without TLS.")
+    private boolean noTls;
+
     private final ExecutorService threads = Executors.newCachedThreadPool(Thread.ofPlatform().daemon().factory());
 
     /** The system property {@code sluicemq.checkout} locates the source tree. */
@@ -85,7 +83,9 @@ public final class ClusterLoadBenchmark implements Callable<Integer> {
         try (var sandbox = new ProcessSandbox()) {
             Runtime.getRuntime().addShutdownHook(new Thread(sandbox::close));
             target.prepareCluster(sandbox);
-            var cluster = BenchmarkCluster.withTls(sandbox, target.launcher(), false);
+            var cluster = noTls
+                    ? new BenchmarkCluster(sandbox, target.launcher(), Duration.ZERO)
+                    : BenchmarkCluster.withTls(sandbox, target.launcher(), false);
             return samples.exitCode(scenario == Scenario.CONNECTIONS ? reconnect(cluster) : page(cluster));
         }
     }
@@ -93,70 +93,41 @@ public final class ClusterLoadBenchmark implements Callable<Integer> {
     /** Measures from the first closed connection until the last client has a channel again. */
     private boolean reconnect(BenchmarkCluster cluster) throws Exception {
         cluster.awaitLeader();
-        AtomicLong failed = new AtomicLong();
-        List<Connection> open = new ArrayList<>();
-        for (int i = 0; i < connections; i++) {
-            open.add(connect(cluster.port(i % BenchmarkCluster.NODES), failed));
-        }
         long[] millis = new long[repeats];
-        for (int round = 0; round < repeats; round++) {
-            int leader = cluster.awaitLeader();
-            MachineInfo.awaitIdleProcesses();
-            CompletableFuture<Long> firstClosed = new CompletableFuture<>();
-            AtomicLong lastBack = new AtomicLong(System.nanoTime());
-            List<Future<Connection>> next = new ArrayList<>();
-            failed.set(0);
-            for (Connection each : open) {
-                CompletableFuture<Void> closed = new CompletableFuture<>();
-                each.addShutdownListener(_ -> closed.complete(null));
-                next.add(threads.submit(() -> {
-                    closed.get(TIMEOUT.toMillis(), TimeUnit.MILLISECONDS);
-                    firstClosed.complete(System.nanoTime());
-                    Connection again = connect(each.getPort(), failed);
-                    lastBack.accumulateAndGet(System.nanoTime(), Math::max);
-                    return again;
-                }));
+        try (var clients = new ReconnectingClients(TIMEOUT)) {
+            for (int i = 0; i < connections; i++) {
+                clients.add(cluster.port(i % BenchmarkCluster.NODES));
             }
-            cluster.transfer(leader);
-            open.clear();
-            for (Future<Connection> each : next) {
-                open.add(each.get());
+            for (int round = 0; round < repeats; round++) {
+                int leader = cluster.awaitLeader();
+                MachineInfo.awaitIdleProcesses();
+                Future<ReconnectingClients.Outage> outage = threads.submit(clients::awaitReconnects);
+                cluster.transfer(leader);
+                millis[round] = outage.get().duration().toMillis();
+                System.out.printf("%,d connections back after %,d ms, with %,d failed attempts%n", connections,
+                        millis[round], outage.get().failedAttempts());
+                samples.add(BenchmarkSample.ofOutage(
+                        "Transfer with " + ComparisonReport.number(connections) + " connections"
+                                + (noTls ? ", without TLS" : ""),
+                        SluiceMqClusterTarget.NAME, FailoverBenchmark.OWN_SETTINGS, millis[round]));
             }
-            millis[round] = TimeUnit.NANOSECONDS.toMillis(lastBack.get() - firstClosed.get());
-            System.out.printf("%,d connections back after %,d ms, with %,d failed attempts%n", connections,
-                    millis[round], failed.get());
-            samples.add(
-                    BenchmarkSample.ofOutage("Transfer with " + ComparisonReport.number(connections) + " connections",
-                            SluiceMqClusterTarget.NAME, FailoverBenchmark.OWN_SETTINGS, millis[round]));
         }
         System.out.printf("Median: %,d ms (target 1,500)%n", median(millis));
         return median(millis) <= 1_500;
     }
 
-    private static Connection connect(int port, AtomicLong failed) throws Exception {
+    private static Connection connect(int port) throws Exception {
         var factory = new ConnectionFactory();
         factory.setHost("127.0.0.1");
         factory.setPort(port);
         factory.setAutomaticRecoveryEnabled(false);
-        factory.setRequestedHeartbeat(0); // otherwise the client starts a further thread for each connection
-        for (long start = System.nanoTime();; Thread.sleep(20)) {
-            try {
-                Connection connection = factory.newConnection();
-                connection.createChannel();
-                return connection;
-            } catch (IOException | TimeoutException | ShutdownSignalException e) {
-                failed.incrementAndGet();
-                if (System.nanoTime() - start > TIMEOUT.toNanos()) {
-                    throw e;
-                }
-            }
-        }
+        return factory.newConnection();
     }
 
     /** Compares the time of one persistent publish and its confirm without and with the forgotten queue's producer. */
     private boolean page(BenchmarkCluster cluster) throws Exception {
         int port = cluster.port(cluster.awaitLeader());
-        Channel probe = connect(port, new AtomicLong()).createChannel();
+        Channel probe = connect(port).createChannel();
         probe.queueDeclare("probe", true, false, false, null);
         probe.confirmSelect();
         for (int i = 0; i < 4; i++) {
@@ -166,7 +137,7 @@ public final class ClusterLoadBenchmark implements Callable<Integer> {
         long[] means = new long[repeats];
         for (int round = 0; round < repeats; round++) {
             Histogram alone = probe(probe);
-            Channel producer = connect(port, new AtomicLong()).createChannel();
+            Channel producer = connect(port).createChannel();
             producer.queueDeclare("forgotten", true, false, false, null);
             AtomicLong sentBytes = new AtomicLong();
             Future<?> load = threads.submit(() -> produce(producer, sentBytes));
