@@ -23,4 +23,10 @@ public record RecoveryReport(
         long truncatedOffset,
         long truncatedBytes,
         List<String> corruptCheckpoints,
-        @Nullable String shortenedFile) {}
+        @Nullable String shortenedFile) {
+
+    /** Whether the journal has never had a record. */
+    public boolean isEmpty() {
+        return checkpoint == 0 && scannedBytes == 0;
+    }
+}

@@ -115,12 +115,12 @@ final class BrokerRuntime {
             }
             openMetadata();
             site.startComparing();
+            site.listen();
             if (started.cluster() == null) {
                 openSingleBroker(effectiveConfig(), hook);
             } else {
                 openClusterNode(started.cluster());
             }
-            site.listen();
         } catch (DataDirectoryException e) {
             throw new StartupException(e.getMessage() + (e.isInUse() ? " (choose another with --data)" : ""), e);
         }

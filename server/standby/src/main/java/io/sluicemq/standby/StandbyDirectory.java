@@ -137,7 +137,7 @@ final class StandbyDirectory {
         if (!own.journal().journalId().equals(wanted.journal().journalId())) {
             throw new IOException("wrong source: it has the journal " + wanted.journal().journalId()
                     + ", but this is a copy of " + own.journal().journalId() + "; nothing was changed."
-                    + " If the source has lost its data, this may be the only copy: stop the source and run"
+                    + " If the source has lost its data, this may be the only copy: run"
                     + " 'sluicemq promote --yes'. Otherwise correct standby.sources, or use an empty data directory");
         }
         if (!wanted.continues(SiteSnapshot.Request.of(own))) {

@@ -9,7 +9,9 @@ import io.sluicemq.cluster.net.NodeConnection;
 import io.sluicemq.cluster.net.NodeNetwork;
 import io.sluicemq.cluster.net.NodeRequest;
 import io.sluicemq.cluster.net.SnapshotRead;
+import io.sluicemq.cluster.standby.SiteProbe;
 import io.sluicemq.cluster.standby.SiteSnapshot;
+import io.sluicemq.cluster.standby.SiteState;
 import io.sluicemq.cluster.standby.StandbyOptions;
 import io.sluicemq.cluster.standby.StandbyPort;
 import io.sluicemq.datadir.DataDirectory;
@@ -233,12 +235,15 @@ public final class StandbyReplicator implements AutoCloseable {
     }
 
     private void copyFrom(HostPort source) throws IOException {
+        SiteSnapshot own = directory.copy() instanceof StandbyDirectory.Copy copy ? copy.snapshot() : null;
         if (connection == null) {
             network.configure(options.networkSettings(
                     Map.of(StandbyPort.NAME, new NodeNetwork.Route(source.host(), 0, source.port()))));
             connection = network.connect(StandbyPort.NAME);
+            // A source that has lost its disk fences itself when it learns of the copy.
+            var _ = connection.call(NodeRequest.COMPARE_SITES,
+                    SiteProbe.encode((own == null ? SiteState.EMPTY : own.history().state()).asCopy()));
         }
-        SiteSnapshot own = directory.copy() instanceof StandbyDirectory.Copy copy ? copy.snapshot() : null;
         List<String> differences = differences();
         if (!differences.isEmpty()) {
             LogEvent.STANDBY_CONFIGURATION_DIFFERS.log(LOG, differenceLog, System.nanoTime(),

@@ -172,7 +172,7 @@ class StandbyIT {
     @Test
     @Tag("full")
     void shouldResumeAfterAKillAndRefuseAWrongSource() throws Exception {
-        configurePair("");
+        int port = configurePair("");
         Path segment = data("b").resolve("standby/log/0000000000000000.log");
         try (InternalBroker a = serve("a")) {
             publish(a, 2);
@@ -192,10 +192,14 @@ class StandbyIT {
         byte[] state = Files.readAllBytes(data("b").resolve("standby/state"));
         byte[] records = Files.readAllBytes(segment);
         Files.move(data("a"), data("original"));
-        try (InternalBroker _ = serve("a")) {
+        configure("its-standby", "standby: {sources: ['127.0.0.1:%d']}".formatted(port));
+        try (InternalBroker a = serve("a")) {
+            copyOnce("its-standby");
             try (StandbyProcess b = standby("b")) {
                 await().until(() -> b.standby().problems().toString().contains("wrong source"));
             }
+            assertThat(requestFence("a", false, false).status()).as("it is not superseded").isEqualTo(200);
+            assertThat(publish(a, 1)).isOne();
             assertThat(data("b").resolve("standby/state")).hasBinaryContent(state);
             assertThat(segment).hasBinaryContent(records);
             assertThat(promote("b", Consent.ACCEPT_LOSS)).isZero();
@@ -472,24 +476,68 @@ class StandbyIT {
 
     @Test
     @Tag("full")
-    void shouldKeepTheCopyAndAdviseAPromotionWhenTheSourceReturnsEmpty() throws Exception {
-        configurePair("");
-        try (StandbyProcess b = standby("b")) {
-            try (InternalBroker a = serve("a")) {
-                publish(a, 2);
-                awaitCopy(b);
-            }
-            Files.move(data("a"), data("lost"));
-            try (InternalBroker _ = serve("a")) {
-                await().until(() -> b.standby().problems().toString().contains("'sluicemq promote --yes'"));
-            }
+    void shouldFenceASourceThatReturnsEmptyAndAdviseAPromotion() throws Exception {
+        loseDiskOfSource();
+        try (StandbyProcess b = standby("b"); InternalBroker a = serve("a")) {
+            await().until(() -> isSuperseded("a"));
+            await().untilAsserted(() -> assertThatThrownBy(() -> publish(a, 0)).isInstanceOf(IOException.class));
+            await().until(() -> b.standby().problems().toString().contains("'sluicemq promote --yes'"));
+            assertThat(requestFence("a", false, false).reason()).contains("has started empty");
             assertThat(promote("b", Consent.ACCEPT_LOSS)).isZero();
         }
         try (InternalBroker b = serve("b")) {
             assertThat(publish(b, 0)).isEqualTo(2);
-            Files.move(data("a"), data("unrelated"));
             assertThat(dutyOf("a")).isEqualTo(SiteLauncher.Duty.STANDBY);
+            copyOnce("a");
         }
+    }
+
+    @Test
+    @Tag("full")
+    void shouldKeepWhatAnEmptySourceHasAcceptedWhileItsStandbyWasUnreachable() throws Exception {
+        loseDiskOfSource();
+        try (InternalBroker a = serve("a")) {
+            assertThat(publish(a, 3)).isEqualTo(3);
+        }
+        assertThat(promote("b", Consent.ACCEPT_LOSS)).isZero();
+        try (InternalBroker b = serve("b")) {
+            try (InternalBroker a = serve("a")) {
+                assertThatThrownBy(() -> publish(a, 1)).isInstanceOf(IOException.class);
+            }
+            assertThat(publish(b, 0)).isEqualTo(2);
+            assertThat(dutyOf("a")).isEqualTo(SiteLauncher.Duty.STANDBY);
+            copyOnce("a");
+        }
+        assertThat(UnreplicatedExport.run(data("a").resolve("former-site-1"), data("export"), out, out)).isZero();
+        assertThat(Files.readAllLines(data("export").resolve("1-orders.jsonl")))
+                .filteredOn(line -> !line.startsWith("{\"body\"")).hasSize(3);
+    }
+
+    @Test
+    @Tag("full")
+    void shouldFenceAClusterThatFormsAgainWithoutItsData() throws Exception {
+        int port = loseDiskOfSource();
+        String node = "{host: 127.0.0.1, port: %d, transfer-port: %d, forward-port: %d}";
+        String nodes = ("nodes: {x: " + node + ", y: " + node + "}")
+                .formatted(Stream.generate(FreePorts::next).limit(6).toArray());
+        String keys = "standby: {port: %d}\ncluster: {node: %s, election-timeout: 3s, %s}";
+        configure("x", keys.formatted(port, "x", nodes));
+        configure("y", keys.formatted(FreePorts.next(), "y", nodes));
+        try (StandbyProcess _ = standby("b"); InternalBroker x = serve("x"); InternalBroker _ = serve("y")) {
+            x.cluster().orElseThrow().init();
+            await().until(() -> FormerSite.historyOf(data("y")).state().isFenced());
+        }
+    }
+
+    /** Leaves a copy with two messages at the second site, and returns the port of its source. */
+    private int loseDiskOfSource() throws Exception {
+        int port = configurePair("");
+        try (InternalBroker a = serve("a")) {
+            publish(a, 2);
+            copyOnce("b");
+        }
+        Files.move(data("a"), data("lost"));
+        return port;
     }
 
     @Test

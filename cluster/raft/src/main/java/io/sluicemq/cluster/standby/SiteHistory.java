@@ -39,7 +39,7 @@ public record SiteHistory(SiteState state, List<Run> runs) {
             return EMPTY;
         }
         List<String> lines = new String(content, StandardCharsets.UTF_8).lines().toList();
-        if (lines.size() < 2 || !lines.get(0).equals(FORMAT)
+        if (lines.size() < 2 || !lines.get(0).equals(FORMAT) || lines.get(1).startsWith("role STANDBY")
                 || !lines.stream().skip(2).allMatch(line -> line.matches("(run|promotion)( \\d{1,18}){3}"))) {
             throw new IOException("the history of the site is corrupt or has a newer format");
         }

@@ -22,6 +22,9 @@ final class SiteMonitor implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(SiteMonitor.class);
     private static final long INTERVAL_SECONDS = 1;
 
+    /** A standby that cannot copy calls its sources twice per second. */
+    private static final long FIRST_CALL_SECONDS = 2;
+
     /** The key of the successor that has called this site, which may be unable to call back. */
     private static final String CALLER = "";
 
@@ -30,6 +33,7 @@ final class SiteMonitor implements AutoCloseable {
     private final SiteProbe probe = new SiteProbe();
     private final Map<String, SiteState> others = new ConcurrentHashMap<>();
     private final CompletableFuture<Void> firstRound = new CompletableFuture<>();
+    private final CompletableFuture<Void> firstCall = new CompletableFuture<>();
     private final LogRateLimiter unrelatedLog = new LogRateLimiter(TimeUnit.MINUTES.toNanos(1));
 
     /** Has two threads, so that a silent source does not delay the reaction to a caller. */
@@ -68,7 +72,8 @@ final class SiteMonitor implements AutoCloseable {
 
     /** A wrong address must not stop a broker, so neither site is fenced. */
     private void warnIfUnrelated(SiteState state, String source, SiteState other) {
-        if (state.lineage() != 0 && other.lineage() != 0 && state.lineage() != other.lineage()) {
+        if (state.lineage() != 0 && other.lineage() != 0 && state.lineage() != other.lineage()
+                && state.isProvisional() == other.isProvisional()) {
             LogEvent.SITE_UNRELATED.log(LOG, unrelatedLog, System.nanoTime(),
                     "The site at {} runs a broker with unrelated data, so it is not this site's standby", source);
         }
@@ -77,10 +82,22 @@ final class SiteMonitor implements AutoCloseable {
     /** Answers the other site's request. A node that knows its successor says so, even if it has no majority to store that. */
     SiteState onCalled(SiteState caller) {
         SiteState state = own.get();
-        if (state.isSucceededBy(caller)) {
-            others.merge(CALLER, caller, (known, next) -> known.isSucceededBy(next) ? next : known);
+        // A site without a lineage has yet to learn whether it is provisional.
+        if (state.isSucceededBy(caller) || (state.lineage() == 0 && caller.lineage() != 0)) {
+            others.merge(CALLER, caller, (known, next) -> next.isSucceededBy(known) ? known : next);
         }
+        firstCall.complete(null);
         return state.compare(others.values());
+    }
+
+    /** The other site can call from now on. */
+    void onListening() {
+        firstCall.completeOnTimeout(null, FIRST_CALL_SECONDS, TimeUnit.SECONDS);
+    }
+
+    /** Gives a standby, which has no port, the time to report its copy. Call after {@link #onListening}. */
+    void awaitFirstCall() {
+        firstCall.join();
     }
 
     /** Waits for the first comparison of this process. */

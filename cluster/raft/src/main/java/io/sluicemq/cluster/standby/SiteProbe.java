@@ -73,7 +73,7 @@ public final class SiteProbe implements AutoCloseable {
         return new HashMap<>(networks);
     }
 
-    static byte[] encode(SiteState state) {
+    public static byte[] encode(SiteState state) {
         return state.text().getBytes(UTF_8);
     }
 

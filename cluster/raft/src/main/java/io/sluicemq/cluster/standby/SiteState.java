@@ -2,6 +2,7 @@ package io.sluicemq.cluster.standby;
 
 import java.io.IOException;
 import java.util.Collection;
+import java.util.Comparator;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -9,10 +10,12 @@ import org.jspecify.annotations.Nullable;
  * numbers and no I/O. A refused transition throws {@link IllegalStateException}. Immutable.
  *
  * <p>Invariant: of two sites with the same lineage, the one with the lower incarnation stops serving when it learns of the
- * other, and serves again only with a higher one.
+ * other, and serves again only with a higher one. A provisional site may replace one that has lost its disk, so it
+ * counts as the lowest incarnation of every lineage.
  *
  * @param lineage identifies the journal from which all copies descend; 0 until a broker has run
- * @param incarnation 0 until the first promotion, and then about the epoch microseconds of the latest one
+ * @param incarnation -1 while the site {@link #isProvisional}, 0 until the first promotion, and then about the epoch
+ *     microseconds of the latest one
  * @param successor the highest incarnation that has superseded this one, or 0
  * @param fence identifies a fence that has saved everything, or is 0
  * @param loss the latest incarnation that began with a loss of data, or 0
@@ -26,6 +29,7 @@ public record SiteState(
     /** The state of a directory without data. */
     public static final SiteState EMPTY = INITIAL.withRole(Role.EMPTY);
 
+    private static final long PROVISIONAL = -1;
     private static final long MICROS_PER_SECOND = 1_000_000;
 
     public enum Role {
@@ -67,8 +71,13 @@ public record SiteState(
         return role == Role.FENCED;
     }
 
+    /** Whether the broker has begun without data, and no standby has copied it yet. */
+    public boolean isProvisional() {
+        return incarnation == PROVISIONAL;
+    }
+
     public boolean isSucceededBy(SiteState other) {
-        return lineage != 0 && lineage == other.lineage && other.incarnation > incarnation;
+        return other.lineage != 0 && (lineage == other.lineage || isProvisional()) && other.incarnation > incarnation;
     }
 
     /**
@@ -84,22 +93,37 @@ public record SiteState(
         }
         boolean hasSource = others.stream().anyMatch(each -> isSucceededBy(each) && each.role == Role.LIVE);
         // Only on a promoted directory can 'sluicemq standby' be the command from before the promotion.
-        boolean follows = command == Start.STANDBY ? hasSource || incarnation == 0 : hasSource && isFenced();
+        boolean follows = command == Start.STANDBY ? hasSource || incarnation <= 0 : hasSource && isFenced();
         return follows ? withRole(Role.STANDBY) : compare(others);
     }
 
-    /** A broker has opened the journal with this lineage. */
-    public SiteState open(long journal) {
-        return new SiteState(role, journal, incarnation, successor, fence, loss, renewal);
+    /** A broker has opened a journal. The first one determines the lineage. */
+    public SiteState open(long journal, boolean empty) {
+        return lineage != 0
+                ? this
+                : new SiteState(role, journal, empty ? PROVISIONAL : incarnation, successor, fence, loss, renewal);
     }
 
-    /** Fences a broker if one of the other sites is its successor. */
+    /** A standby without a copy asks for one, which shows that this site replaces no other. */
+    public SiteState offerFirstCopy() {
+        return isProvisional() && role != Role.SUPERSEDED
+                ? new SiteState(role, lineage, 0, successor, fence, loss, renewal)
+                : this;
+    }
+
+    /** Returns what a standby with a copy of this state tells its sources. */
+    public SiteState asCopy() {
+        return withRole(Role.STANDBY);
+    }
+
+    /** Fences a broker if one of the other sites is its successor, whose lineage a provisional site joins. */
     public SiteState compare(Collection<SiteState> others) {
-        long latest = others.stream().filter(this::isSucceededBy).mapToLong(SiteState::incarnation)
-                .reduce(successor, Math::max);
-        return latest == successor || role == Role.STANDBY
-                ? this
-                : new SiteState(Role.SUPERSEDED, lineage, incarnation, latest, fence, loss, renewal);
+        return others.stream().filter(other -> role != Role.STANDBY && isSucceededBy(other))
+                .filter(other -> role != Role.SUPERSEDED || other.incarnation > successor)
+                .max(Comparator.comparingLong(SiteState::incarnation))
+                .map(latest -> new SiteState(
+                        Role.SUPERSEDED, latest.lineage, incarnation, latest.incarnation, fence, loss, renewal))
+                .orElse(this);
     }
 
     /** @param obstacle why the standby cannot take over; null if it can, or if the operator forces the fence */
@@ -121,9 +145,17 @@ public record SiteState(
 
     /** Cancels a planned switch. */
     public SiteState lift() {
-        require(role != Role.SUPERSEDED, "the other site has been promoted. Restart this site to make it the standby,"
+        require(role != Role.SUPERSEDED, describeSuccessor() + ","
                 + " or add --force to serve its own data instead, which fences the other site");
         return isFenced() ? new SiteState(Role.LIVE, lineage, incarnation, 0, 0, loss, renewal) : this;
+    }
+
+    /** Returns why the site is superseded, and the usual remedy. */
+    String describeSuccessor() {
+        return isProvisional()
+                ? "this site has started empty, and the other site has earlier data. If that is a standby, run"
+                        + " 'sluicemq promote --yes' there. Then restart this site to make it the standby"
+                : "the other site has been promoted. Restart this site to make it the standby";
     }
 
     /** Makes a broker the successor of every site that it knows of. */
@@ -170,10 +202,10 @@ public record SiteState(
                 + " fence " + fence + " loss " + loss + " renewal " + renewal;
     }
 
-    /** Reads the {@link #text} of a broker's state. */
+    /** Reads the {@link #text} of a state. */
     public static SiteState parse(String text) throws IOException {
-        if (!text.matches("role (LIVE|FENCING|FENCED|SUPERSEDED) lineage # incarnation # successor # fence # loss #"
-                .replace("#", "\\d{1,18}") + " renewal (ALL|PLACEMENTS|NONE)")) {
+        if (!text.matches(("role (LIVE|FENCING|FENCED|SUPERSEDED|STANDBY) lineage # incarnation (-1|#) successor #"
+                + " fence # loss # renewal (ALL|PLACEMENTS|NONE)").replace("#", "\\d{1,18}"))) {
             throw new IOException("the state of the site is corrupt or has a newer format");
         }
         String[] words = text.split(" ", -1);

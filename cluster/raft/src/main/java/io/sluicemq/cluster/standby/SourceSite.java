@@ -134,9 +134,12 @@ public final class SourceSite {
         return monitor instanceof SiteMonitor running ? running.others() : List.of();
     }
 
-    /** Opens the port, if a standby is configured. */
+    /** Opens the port, if a standby is configured. Call between {@link #startComparing} and {@link #attach}. */
     public void listen() throws IOException {
-        port = options == null ? null : new StandbyPort(options, new PortSource());
+        if (options != null) {
+            port = new StandbyPort(options, new PortSource());
+            requireNonNull(monitor).onListening();
+        }
     }
 
     /** Applies the certificates and the rate, and returns false if the change needs a restart. */
@@ -162,7 +165,11 @@ public final class SourceSite {
         if (options == null && previous.equals(SiteHistory.EMPTY)) {
             return true;
         }
-        SiteState state = previous.state().open(lineageOf(engine.journal())).compare(others());
+        SiteState state = previous.state().open(lineageOf(engine.journal()), engine.journal().recovery().isEmpty());
+        if (state.isProvisional() && !state.isFenced() && port != null) {
+            requireNonNull(monitor).awaitFirstCall();
+        }
+        state = state.compare(others());
         if (state.incarnation() > 0 && !state.isFenced() && engine.beginIncarnation(state)) {
             state = state.renewed(SiteState.Renewal.ALL);
         }
@@ -196,8 +203,8 @@ public final class SourceSite {
     }
 
     private static void logSuperseded(SiteState state) {
-        LogEvent.SITE_SUPERSEDED.log(LOG, "This site is fenced, because the other site was promoted: incarnation {} has"
-                + " superseded {}. Restart this site to make it the standby", state.successor(), state.incarnation());
+        LogEvent.SITE_SUPERSEDED.log(LOG, "This site is fenced, because {} (incarnation {} has superseded {})",
+                state.describeSuccessor(), state.successor(), state.incarnation());
     }
 
     private void onCompared() {
@@ -290,12 +297,18 @@ public final class SourceSite {
      * @throws IllegalStateException also if a switch would lose messages; the site then stays closed and no snapshot is
      *     final. Another call continues, unless the engine has ended meanwhile.
      */
-    public synchronized void fence(boolean force) {
+    public void fence(boolean force) {
         Serving before = requireServing();
         if (options == null) {
             throw new IllegalStateException(NOT_CONFIGURED);
         }
-        SiteState begun = before.state().beginFence(force || before.state().isFenced() ? null : standbyObstacle());
+        // The wait must not hold the lock, which a standby's first copy needs.
+        fenceUnless(force ? null : before.state().isFenced() ? "its fence has just been lifted" : standbyObstacle());
+    }
+
+    private synchronized void fenceUnless(@Nullable String obstacle) {
+        Serving before = requireServing();
+        SiteState begun = before.state().beginFence(obstacle);
         if (begun.role() != SiteState.Role.FENCING) {
             return;
         }
@@ -369,10 +382,33 @@ public final class SourceSite {
         }
     }
 
+    /** The state is durable before a copy exists, which would otherwise supersede its own source. */
+    private void offerFirstCopy() throws IOException {
+        if (!state().isProvisional()) {
+            return;
+        }
+        try {
+            synchronized (this) {
+                if (serving instanceof Serving current
+                        && !current.state().compare(others()).offerFirstCopy().isProvisional()) {
+                    store(current, current.state().offerFirstCopy());
+                }
+            }
+        } catch (IllegalStateException e) {
+            throw new IOException(e.getMessage(), e);
+        }
+    }
+
     private StandbyPort.Opened open(long copiedEnd) throws IOException {
+        if (copiedEnd == 0) {
+            offerFirstCopy();
+        }
         long takenMillis = System.currentTimeMillis();
         if (!(serving instanceof Serving current)) {
             throw new IOException("this node does not lead");
+        }
+        if (copiedEnd == 0 && current.state().isProvisional()) {
+            throw new IOException("this site has started empty, and may replace one with earlier data");
         }
         try {
             if (!current.stored) {

@@ -88,6 +88,9 @@ class SiteStateExplorationTest {
 
         /** @param completes false if the transfer is interrupted */
         World copy(boolean completes) {
+            if (own.run == Run.COPYING && own.copy != null && !answers().isEmpty() && other.stored.isProvisional()) {
+                return new World(own, other.with(other.stored.compare(List.of(own.copy.asCopy()))), true);
+            }
             boolean accepted = own.stored.role() == Role.STANDBY || own.stored.isSucceededBy(other.stored);
             return own.run == Run.COPYING && !answers().isEmpty() && accepted
                     ? with(new Site(own.clock, standby(), completes ? other.stored : own.copy, Run.COPYING))
@@ -140,7 +143,7 @@ class SiteStateExplorationTest {
 
     @Test
     void shouldLeaveOneLiveSiteAfterEverySequence() {
-        SiteState first = SiteState.EMPTY.start(Start.SERVE, List.of()).open(7);
+        SiteState first = SiteState.EMPTY.start(Start.SERVE, List.of()).open(7, false);
         List<World> frontier = Stream.of(HOUR_MICROS, 3 * HOUR_MICROS)
                 .map(clock -> new World(new Site(2 * HOUR_MICROS + 1, first, null, Run.SERVING),
                         new Site(clock + 1000, standby(), null, Run.COPYING), true))
@@ -159,6 +162,30 @@ class SiteStateExplorationTest {
         assertThat(seen.stream().map(world -> world.own.stored.role()).distinct())
                 .containsExactlyInAnyOrderElementsOf(EnumSet.complementOf(EnumSet.of(Role.EMPTY)));
         assertThat(seen.stream().anyMatch(world -> world.serving() == 2)).as("a partition splits the sites").isTrue();
+    }
+
+    /** The source restarts on an empty disk. Only a forced lift before any contact, a deliberate new start, is left out. */
+    @Test
+    void shouldLeaveOneLiveSiteAfterTheSourceHasLostItsDisk() {
+        Site empty = new Site(HOUR_MICROS, SiteState.INITIAL.open(8, true), null, Run.SERVING);
+        Site copying = new Site(HOUR_MICROS + 1000, standby(), SiteState.INITIAL.open(7, false), Run.COPYING);
+        List<World> frontier = List.of(new World(empty, copying, false));
+        Set<World> seen = new HashSet<>(frontier);
+        for (int depth = 0; depth < DEPTH; depth++) {
+            frontier = frontier.stream()
+                    .flatMap(world -> Stream.concat(world.events(), world.swap().events().map(World::swap)))
+                    .filter(world -> world.own.stored.lineage() != 8 || world.own.stored.isProvisional())
+                    .filter(seen::add).toList();
+            for (World world : frontier) {
+                World called = world.connect(true).swap().restart().copy(false).compare().swap();
+                require(!called.own.stored.isProvisional() || called.own.run != Run.SERVING,
+                        "an empty site keeps serving", world);
+                World promoted = world.own.stored.isProvisional() ? world.swap().promote(true) : world;
+                check(promoted);
+                check(promoted.swap());
+            }
+        }
+        assertThat(seen.size()).isGreaterThan(10_000);
     }
 
     private static void check(World world) {

@@ -35,7 +35,7 @@ function brokerProblems(/** @type {OverviewInfo} */ {loops, counters, standby}) 
     const lag = Math.max(0, ...loops.map(loop => loop.lagNanos)) / 1e6;
     return [
         standby?.fenced && ['fenced', 'this site serves no clients'],
-        standby?.superseded && ['superseded', 'the other site was promoted; restart this one to make it the standby'],
+        standby?.superseded && ['superseded', 'the other site has the current data; once it is promoted, restart this one to make it the standby'],
         standby?.missing && ['standby', 'the standby has reported no copy'],
         standby?.recovery_point_age_ms >= STANDBY_AGE_MS && ['standby', 'its recovery point is ' + f.duration(standby.recovery_point_age_ms) + ' old'],
         standby?.configuration_differs && ['standby', 'its configuration differs; the log names the keys'],
