@@ -78,6 +78,26 @@ class DeliveryRecordTest {
         assertThat(redelivered(recover(fromCheckpoint))).containsExactly("0");
     }
 
+    @ParameterizedTest
+    @ValueSource(booleans = {false, true})
+    void shouldGrowTheWindowToItsLimitOnlyIfTheSocketKeepsUp(boolean keepsUp) {
+        start(0, Map.of());
+        for (int i = 0; i < 2_500; i++) {
+            client.publishes(TestBroker.persistent("", "q", "x".repeat(10_000)));
+        }
+        TestBroker.TestConsumer consumer = client.consumes("q", 0);
+        long bytesEach = consumer.deliveries.getFirst().windowBytes();
+        int written = 0;
+        for (int commit = 0; commit < 4; commit++) {
+            int count = (consumer.deliveries.size() - written) / (keepsUp ? 1 : 2);
+            client.does(() -> consumer.port.written(count * bytesEach));
+            written += count;
+        }
+
+        long window = keepsUp ? 8 << 20 : 1 << 20;
+        assertThat((consumer.deliveries.size() - written) * bytesEach).isBetween(window, window + bytesEach);
+    }
+
     @Test
     void shouldMarkOnlyThePrefetchOfAConsumerThatWaitsForEachCommit() {
         start(12 * PREFETCH, Map.of());

@@ -106,7 +106,7 @@ final class ConsumerMemoryTracker {
         }
         SharedWindow window = windows.get(client);
         if (window == null) {
-            window = queue.memory().unsent().open(receiver, holderOfUnsent(client), consumer.windowLimitBytes(),
+            window = queue.memory().unsent().open(receiver, holderOfUnsent(client), consumer.initialWindowBytes(),
                     full -> onSharedWindowChanged(client, full));
             windows.put(client, window);
         }

@@ -17,12 +17,14 @@ final class HeldDeliveries {
     private static final class Batch {
         final ArrayDeque<Runnable> tasks = new ArrayDeque<>();
         long sinceNanos;
+        long bytes;
         boolean committed;
     }
 
     private final Loop loop;
     private final Consumer<Runnable> whenDurable;
     private final ArrayDeque<Batch> batches = new ArrayDeque<>(2);
+    private long bytes;
     private boolean collecting;
     private boolean releasing;
 
@@ -32,7 +34,7 @@ final class HeldDeliveries {
     }
 
     /** Runs the task after the earlier ones, once this iteration's journal records are committed. */
-    void afterCommit(Runnable task) {
+    void afterCommit(int deliveryBytes, Runnable task) {
         if (!collecting) {
             collecting = true;
             Batch batch = new Batch();
@@ -43,7 +45,14 @@ final class HeldDeliveries {
                 whenDurable.accept(() -> release(batch));
             });
         }
+        batches.getLast().bytes += deliveryBytes;
+        bytes += deliveryBytes;
         afterEarlier(task);
+    }
+
+    /** Returns the size of the deliveries whose records are not committed yet. */
+    long bytes() {
+        return bytes;
     }
 
     void afterEarlier(Runnable task) {
@@ -61,6 +70,7 @@ final class HeldDeliveries {
 
     private void release(Batch batch) {
         batch.committed = true;
+        bytes -= batch.bytes;
         if (releasing) {
             return;
         }

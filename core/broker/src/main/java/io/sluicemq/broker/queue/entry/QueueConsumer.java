@@ -49,6 +49,9 @@ public class QueueConsumer {
     /** The window with a replicated journal, where it must also cover the deliveries that wait for a commit. */
     private static final int REPLICATED_WINDOW_BYTES = 1 << 20;
 
+    /** The size up to which that window grows. It exceeds what the journal replicates at once. */
+    private static final int GROWN_WINDOW_BYTES = 8 << 20;
+
     private static final int UNLIMITED = Integer.MAX_VALUE;
 
     private final ConsumerSpec spec;
@@ -95,6 +98,7 @@ public class QueueConsumer {
     /** How long it has waited for its {@link #allowance} without receiving or acknowledging a message. */
     private int stalledSeconds;
     private long windowBytes = WINDOW_BYTES;
+    private int windowLimitBytes = WINDOW_BYTES;
     /** Null unless the journal is replicated. */
     private @Nullable HeldDeliveries held;
     /** The part of the window that is unavailable until the next write. */
@@ -303,13 +307,32 @@ public class QueueConsumer {
     /** Makes deliveries of journaled messages wait for replication. Call before the first delivery. */
     public void holdDeliveries(Loop queueLoop, Consumer<Runnable> whenDurable) {
         held = new HeldDeliveries(queueLoop, whenDurable);
-        windowBytes = REPLICATED_WINDOW_BYTES;
+        resizeWindow(REPLICATED_WINDOW_BYTES);
+    }
+
+    private void resizeWindow(long wantedBytes) {
+        int limitBytes = Math.clamp(wantedBytes, REPLICATED_WINDOW_BYTES, GROWN_WINDOW_BYTES);
+        windowBytes += limitBytes - windowLimitBytes;
+        windowLimitBytes = limitBytes;
+    }
+
+    /**
+     * A consumer receives one window for each commit, and would fall behind producers that have more in flight. The
+     * window therefore grows while it is full of deliveries that wait for a commit, and not for the socket.
+     */
+    private void adaptWindow(long justWrittenBytes, long heldBytes) {
+        long remainingBytes = unwrittenBytes() - justWrittenBytes;
+        if (withheldBytes > 0) {
+            resizeWindow(REPLICATED_WINDOW_BYTES); // memory is short
+        } else if (windowBytes <= 0 && remainingBytes - heldBytes < WINDOW_BYTES) {
+            resizeWindow(windowLimitBytes + justWrittenBytes);
+        }
     }
 
     void deliver(Loop loop, QueueEntry entry) {
         // A browser's copy has no position.
         if (held != null && (entry.isJournaled() || browses())) {
-            held.afterCommit(() -> loop.send(clientLoop, entry));
+            held.afterCommit(entry.windowBytes(), () -> loop.send(clientLoop, entry));
         } else {
             send(loop, entry);
         }
@@ -338,8 +361,12 @@ public class QueueConsumer {
         return held == null ? 0 : held.waitNanos();
     }
 
-    public int windowLimitBytes() {
+    public int initialWindowBytes() {
         return held == null ? WINDOW_BYTES : REPLICATED_WINDOW_BYTES;
+    }
+
+    public int windowLimitBytes() {
+        return windowLimitBytes;
     }
 
     /** Returns whether deliveries count as accepted when sent. */
@@ -743,6 +770,9 @@ public class QueueConsumer {
     }
 
     public void onWritten(long bytes) {
+        if (held != null) {
+            adaptWindow(bytes, held.bytes());
+        }
         withheldBytes = 0;
         windowBytes += bytes;
         writtenBytes += bytes;
