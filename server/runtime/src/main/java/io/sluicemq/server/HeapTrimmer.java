@@ -43,7 +43,11 @@ public final class HeapTrimmer {
     /** Limits the cycles to 5% of the time, however large the heap is. */
     private static final int INTERVAL_PER_CYCLE = 20;
 
+    /** All clients reconnect after a change of leader, and a cycle would delay them unless the heap is filling up. */
+    private static final long ROLE_CHANGE_NANOS = TimeUnit.SECONDS.toNanos(3);
+
     private static volatile Role currentRole = Role.SINGLE_BROKER;
+    private static volatile long roleSettledNanos = System.nanoTime();
 
     private final HotSpotDiagnosticMXBean jvm = ManagementFactory.getPlatformMXBean(HotSpotDiagnosticMXBean.class);
     private final long baseFloorBytes = BYTES_PER_PROCESSOR * Runtime.getRuntime().availableProcessors();
@@ -69,6 +73,9 @@ public final class HeapTrimmer {
 
     /** Callable from any thread. */
     public static void setRole(Role role) {
+        if (role != currentRole && currentRole != Role.SINGLE_BROKER) {
+            roleSettledNanos = System.nanoTime() + ROLE_CHANGE_NANOS;
+        }
         currentRole = role;
     }
 
@@ -81,14 +88,15 @@ public final class HeapTrimmer {
         trimmedBytes =
                 Math.max(floorBytes, roleBytes < previousRoleBytes ? 0 : Math.min(trimmedBytes, heap.totalMemory()));
         previousRoleBytes = roleBytes;
-        if (start - notBeforeNanos < 0) {
+        if (start - notBeforeNanos < 0 || (start - roleSettledNanos < 0 && usedBytes < heap.totalMemory() / 3)) {
             return;
         }
-        if (heap.totalMemory() > trimmedBytes + MIN_GROWTH_BYTES) {
-            jvm.setVMOption("MaxHeapFreeRatio", Integer.toString(maxFreePercent(usedBytes, floorBytes)));
+        // A cycle pauses a node three times, so its heap may differ from the role's size by a quarter.
+        if (heap.totalMemory() > trimmedBytes + Math.max(MIN_GROWTH_BYTES, roleBytes / 4)) {
+            jvm.setVMOption("MaxHeapFreeRatio", Integer.toString(maxFreePercent(usedBytes, floorBytes, roleBytes)));
             System.gc();
         } else if (heap.totalMemory() < roleBytes * 3 / 4) {
-            grow(Math.clamp(100 - 100 * usedBytes / roleBytes, MIN_FREE_PERCENT, MAX_FREE_PERCENT));
+            grow(freePercent(usedBytes, roleBytes));
         } else {
             return;
         }
@@ -105,8 +113,15 @@ public final class HeapTrimmer {
         jvm.setVMOption("MinHeapFreeRatio", configured);
     }
 
-    /** Returns the free share that keeps the heap near the floor, if its use doubles during the cycle. */
-    static int maxFreePercent(long usedBytes, long floorBytes) {
-        return Math.clamp(100 - 200 * usedBytes / floorBytes, MIN_FREE_PERCENT, MAX_FREE_PERCENT);
+    /**
+     * Returns the free share that keeps the heap near the floor, if its use doubles during the cycle. The heap keeps the
+     * role's size if its use stays the same, because another cycle would have to grow it again.
+     */
+    static int maxFreePercent(long usedBytes, long floorBytes, long roleBytes) {
+        return Math.max(freePercent(2 * usedBytes, floorBytes), roleBytes == 0 ? 0 : freePercent(usedBytes, roleBytes));
+    }
+
+    private static int freePercent(long usedBytes, long heapBytes) {
+        return Math.clamp(100 - 100 * usedBytes / heapBytes, MIN_FREE_PERCENT, MAX_FREE_PERCENT);
     }
 }
