@@ -4,6 +4,7 @@ import java.io.IOException;
 import java.io.InputStream;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.nio.file.StandardCopyOption;
 import java.util.Locale;
 
 /** Makes a process's disk slow or full by preloading {@code disk-faults.c}. It needs Linux and a C compiler. */
@@ -17,6 +18,8 @@ record DiskFaultLibrary(Path library) {
         HUNG,
         /** 199 MiB are free, which is less than a member reserves. */
         LOW,
+        /** The free space is what the node's files leave of a capacity; see {@link #setCapacity}. */
+        SMALL,
         /** Syncs fail for lack of space. */
         FULL
     }
@@ -48,6 +51,12 @@ record DiskFaultLibrary(Path library) {
 
     Path begin(String node, Fault fault) throws IOException {
         return Files.createFile(marker(node, fault));
+    }
+
+    /** Begins or changes {@link Fault#SMALL}. */
+    void setCapacity(String node, Path data, long bytes) throws IOException {
+        Path next = Files.writeString(library.resolveSibling("capacity.tmp"), bytes + " " + data);
+        Files.move(next, marker(node, Fault.SMALL), StandardCopyOption.ATOMIC_MOVE);
     }
 
     void end(String node, Fault fault) throws IOException {

@@ -62,7 +62,7 @@ record ResourceSample(int round, String role, double heapMib, double directMib, 
     }
 
     /** Unlike {@link Files#walk}, tolerates files that are deleted meanwhile. */
-    private static long size(File file) {
+    static long size(File file) {
         return file.listFiles() instanceof File[] children
                 ? Stream.of(children).mapToLong(ResourceSample::size).sum()
                 : file.length();

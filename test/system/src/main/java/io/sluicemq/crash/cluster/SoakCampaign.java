@@ -27,7 +27,7 @@ import picocli.CommandLine.Option;
         sortOptions = false,
         showDefaultValues = true,
         description = "Runs all protocols through two shards and a bridge at half of the saturated rate, with a"
-                + " failover about every three minutes.",
+                + " failover about every three minutes, rolling restarts, and disks that fill and drain.",
         footer = {"", "Exit code: 0 on success, 1 if a check fails, 2 on usage errors."})
 public final class SoakCampaign implements Callable<Integer> {
 
@@ -40,7 +40,9 @@ public final class SoakCampaign implements Callable<Integer> {
     private static final int MINUTES_PER_ROUND = 3;
     private static final int MIN_ROUNDS = 4;
 
-    /** Never killed, so that a leak has the whole run and many changes of role to show. */
+    private static final int ROUNDS_PER_ROLLING_RESTART = 4;
+
+    /** Restarted only in the first round, so that a leak has the whole run and many changes of role to show. */
     private static final String SURVIVOR = "c";
 
     /** Long enough for the pauses of sampling and of a busy machine not to cause elections. */
@@ -74,6 +76,8 @@ public final class SoakCampaign implements Callable<Integer> {
     private ShardProcesses shards;
     private SoakWorkload workload;
     private double target;
+    private int rollingRestarts;
+    private int diskFills;
 
     private record Progress(long nanos, long confirmed, long acrossShards) {
         double rateSince(Progress earlier) {
@@ -87,7 +91,7 @@ public final class SoakCampaign implements Callable<Integer> {
     }
 
     @Override
-    public Integer call() throws IOException, InterruptedException {
+    public Integer call() throws Exception {
         if (minutes < 1 || warmupSeconds < 1 || (rate != null && rate < 1)) {
             throw new CommandLine.ParameterException(
                     new CommandLine(this), "--minutes, --warmup and --rate must be at least 1");
@@ -134,6 +138,7 @@ public final class SoakCampaign implements Callable<Integer> {
         List<String> options = new ArrayList<>(JVM_OPTIONS);
         options.addAll(ResourceSample.JVM_OPTIONS);
         cluster.useCommand(BrokerJvm.uncachedCommand(options.toArray(String[]::new)));
+        cluster.enableDiskFaults();
         cluster.start(REMOTE);
         shards.startAll();
         cluster.initialize();
@@ -164,7 +169,7 @@ public final class SoakCampaign implements Callable<Integer> {
         return new Progress(System.nanoTime(), workload.confirmed(), workload.confirmedAcrossShards());
     }
 
-    private void runRounds() throws IOException, InterruptedException {
+    private void runRounds() throws Exception {
         int rounds = Math.max(MIN_ROUNDS, minutes / MINUTES_PER_ROUND);
         long roundNanos = TimeUnit.MINUTES.toNanos(minutes) / rounds;
         auditAndSample(0);
@@ -172,6 +177,14 @@ public final class SoakCampaign implements Callable<Integer> {
         progress.add(measure());
         for (int round = 1; round <= rounds; round++) {
             workload.resumeProducers();
+            if (round % ROUNDS_PER_ROLLING_RESTART == 1) {
+                restartNodes(round);
+            }
+            if (round == rounds / 4 + 1 || round == rounds * 3 / 4) { // once in each half, whose samples are compared
+                System.out.printf("Filled the disks with %,d MiB and drained them%n",
+                        new DiskFillCycle(cluster, workload).run() >> 20);
+                diskFills++;
+            }
             long end = progress.getFirst().nanos() + round * roundNanos;
             TimeUnit.NANOSECONDS.sleep(end - roundNanos * 3 / 4 - System.nanoTime());
             double seconds = inject(plan(round, rounds));
@@ -183,6 +196,21 @@ public final class SoakCampaign implements Callable<Integer> {
             auditAndSample(round);
             progress.add(reached);
         }
+    }
+
+    /** Restarts the nodes one at a time, as the guide to upgrades describes. */
+    private void restartNodes(int round) throws IOException, InterruptedException {
+        List<String> nodes = cluster.nodes.stream().filter(node -> round == 1 || !node.equals(SURVIVOR)).toList();
+        for (String node : nodes) {
+            cluster.await("node " + node + " can stop",
+                    () -> cluster.admin(node, "can-stop", node).path("can_stop").asBoolean());
+            cluster.stop(node);
+            cluster.start(node);
+            shards.awaitHealthy();
+            workload.awaitProgress();
+        }
+        rollingRestarts++;
+        System.out.println("Restarted the nodes " + nodes);
     }
 
     /** The single shard is killed only in the first half, so that a leak in it shows in the second. */
@@ -268,6 +296,8 @@ public final class SoakCampaign implements Callable<Integer> {
         printRow("Messages confirmed and delivered", "%,d", confirmed);
         printRow("Share that crossed shards", "%.0f %%",
                 100.0 * (last.acrossShards() - first.acrossShards()) / confirmed);
+        printRow("Rolling restarts", "%d", rollingRestarts);
+        printRow("Times that the disks filled and drained", "%d", diskFills);
         printRow("Leadership transfers", "%d", Collections.frequency(failovers, Failover.TRANSFER));
         printRow("Kills of the leader", "%d", Collections.frequency(failovers, Failover.KILL_LEADER));
         printRow("Kills of the single shard", "%d", Collections.frequency(failovers, Failover.KILL_SINGLE_SHARD));
