@@ -322,7 +322,8 @@ class BrokerCommandsIT {
 
         assertThat(status.lines().getFirst()).matches("SluiceMQ \\S+ at http://127\\.0\\.0\\.1:\\d+: healthy");
         assertThat(status.lines()).anyMatch(line -> line.startsWith("  memory plan: "))
-                .anyMatch(line -> line.matches("    heap .*, direct .*, kernel .*"));
+                .anyMatch(line -> line.matches("    heap .*, direct .*, JVM .*"))
+                .anyMatch(line -> line.startsWith("    left for the operating system: "));
         assertThat(shell.runOk("status", "-o", "json").json().path("healthy").asBoolean()).isTrue();
         assertThat(shell.runOk("status", "--quiet").out()).isEmpty();
     }

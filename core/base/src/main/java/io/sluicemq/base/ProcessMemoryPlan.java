@@ -176,7 +176,8 @@ public record ProcessMemoryPlan(ProcessLimits limits, int loops, boolean cluster
     /** Returns one line for the log. */
     public String describe() {
         return String.format(Locale.ROOT,
-                "memory plan for %d MiB: heap %d, direct %d, threads %d, replication %d, JVM %d, kernel %d;"
+                "memory plan for %d MiB: heap %d, direct %d, threads %d, replication %d, JVM %d,"
+                        + " left for the operating system %d;"
                         + " threads for %s; compilers: %s",
                 limits.totalBytes() / MIB, limits.heapBytes() / MIB, directBytes() / MIB, threadBytes() / MIB,
                 replicationBytes() / MIB, jvmBytes() / MIB, kernelBytes() / MIB,

@@ -154,7 +154,8 @@ public final class StatusCommand extends BrokerCommand {
         lines.add("    heap " + CellFormat.bytes(plan.heapBytes()) + ", direct " + CellFormat.bytes(plan.directBytes())
                 + ", threads " + CellFormat.bytes(plan.threadBytes())
                 + ", replication " + CellFormat.bytes(plan.replicationBytes())
-                + ", JVM " + CellFormat.bytes(plan.jvmBytes()) + ", kernel " + CellFormat.bytes(plan.kernelBytes()));
+                + ", JVM " + CellFormat.bytes(plan.jvmBytes()));
+        lines.add("    left for the operating system: " + CellFormat.bytes(plan.kernelBytes()));
         long parked = counter(overview, Counter.PARKED_MESSAGES);
         if (parked > 0) {
             lines.add("  " + UnitFormat.count(parked, "message") + " blocked by address limits; see 'sluicemq why'");
