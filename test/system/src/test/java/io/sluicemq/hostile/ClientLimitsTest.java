@@ -561,7 +561,7 @@ class ClientLimitsTest {
 
     @Test
     @ExceedsLimit("Entries of a dead-letter history")
-    void shouldIgnoreTheEndOfALongForgedHistory() throws Exception {
+    void shouldKeepBothEndsOfALongForgedHistory() throws Exception {
         try (Connection connection = RealClients.rabbitMq(broker).newConnection()) {
             var channel = connection.createChannel();
             String target = channel.queueDeclare().getQueue();
@@ -577,7 +577,9 @@ class ClientLimitsTest {
                             "exchange", "", "routing-keys", List.of("k"), "time", new Date(0))).toList()))
                     .build(), null);
 
-            assertThat(history.get(TestDeadline.SECONDS, TimeUnit.SECONDS)).hasSizeBetween(64, 65);
+            assertThat(history.get(TestDeadline.SECONDS, TimeUnit.SECONDS)).hasSize(65)
+                    .map(entry -> ((Map<?, ?>) entry).get("queue").toString())
+                    .startsWith(source, "q0").endsWith("q62", "q499");
             assertBystanderProceeds();
         }
     }

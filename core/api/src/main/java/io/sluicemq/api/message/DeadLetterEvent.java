@@ -31,6 +31,9 @@ public record DeadLetterEvent(
 
     private static final int OBJECT_BYTES = 48;
 
+    /** Bounds the cost of a forged history; far above any realistic number of queues. */
+    private static final int MAX_SENDER_SUPPLIED = 64;
+
     /** Creates an entry without a description. */
     public DeadLetterEvent(
             String queue, Reason reason, long count, long firstTimeMillis, String exchange, List<String> routingKeys,
@@ -49,6 +52,16 @@ public record DeadLetterEvent(
             List<String> routingKeys,
             @Nullable String originalExpiration) {
         this(queue, reason, count, firstTimeMillis, exchange, routingKeys, originalExpiration, false);
+    }
+
+    /**
+     * Returns whether the broker keeps an entry of the history that a sender supplies. A long history loses its middle, so that
+     * the headers for the first and the last event stay true.
+     *
+     * @param index the position of the entry, where 0 is the newest
+     */
+    public static boolean isKeptFromSender(int index, int entries) {
+        return index < MAX_SENDER_SUPPLIED - 1 || index == entries - 1;
     }
 
     public DeadLetterEvent withDescription(@Nullable String text) {

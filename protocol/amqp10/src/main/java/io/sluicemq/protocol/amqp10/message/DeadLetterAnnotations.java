@@ -37,9 +37,6 @@ final class DeadLetterAnnotations {
             Amqp10MessageParser.ascii("x-last-death-reason"),
             Amqp10MessageParser.ascii("x-last-death-exchange"));
 
-    /** Bounds the cost of a forged list; real ones are shorter. */
-    private static final int MAX_ENTRIES = 64;
-
     private static final long MAX_UINT = 0xFFFF_FFFFL;
     private static final int MAX_UINT_DIGITS = 10;
 
@@ -142,18 +139,19 @@ final class DeadLetterAnnotations {
             int constructor = EncodedValueReader.firstItem(bytes, array);
             int element = EncodedValueReader.code(bytes, constructor);
             int at = constructor + 1;
-            for (int left =
-                    Amqp10TypeCode.isMap(element) ? Math.min(MAX_ENTRIES, EncodedValueReader.items(bytes, array)) : 0;
-                    left > 0;
-                    left--) {
-                // Array elements have no constructor byte, so pass the offset where it would be.
-                add(deaths, bytes, at - 1, element);
+            int entries = Amqp10TypeCode.isMap(element) ? EncodedValueReader.items(bytes, array) : 0;
+            for (int i = 0; i < entries; i++) {
+                if (DeadLetterEvent.isKeptFromSender(i, entries)) {
+                    // Array elements have no constructor byte, so pass the offset where it would be.
+                    add(deaths, bytes, at - 1, element);
+                }
                 at = EncodedValueReader.end(bytes, at, element);
             }
         } else if (Amqp10TypeCode.isList(code)) {
             int at = EncodedValueReader.firstItem(bytes, array);
-            for (int left = Math.min(MAX_ENTRIES, EncodedValueReader.items(bytes, array)); left > 0; left--) {
-                if (Amqp10TypeCode.isMap(EncodedValueReader.code(bytes, at))) {
+            int entries = EncodedValueReader.items(bytes, array);
+            for (int i = 0; i < entries; i++) {
+                if (DeadLetterEvent.isKeptFromSender(i, entries) && Amqp10TypeCode.isMap(EncodedValueReader.code(bytes, at))) {
                     add(deaths, bytes, at, EncodedValueReader.code(bytes, at));
                 }
                 at = EncodedValueReader.end(bytes, at);

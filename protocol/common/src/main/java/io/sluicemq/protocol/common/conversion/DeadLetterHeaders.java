@@ -27,9 +27,6 @@ public final class DeadLetterHeaders {
             "x-last-death-exchange",
             "x-delivery-count");
 
-    /** Bounds the cost of a forged list; far above any realistic number of queues. */
-    private static final int MAX_ENTRIES = 64;
-
     private DeadLetterHeaders() {}
 
     /** Parses the x-death header of a republished message. It is untrusted, so invalid entries are skipped. */
@@ -38,8 +35,8 @@ public final class DeadLetterHeaders {
             return List.of();
         }
         List<DeadLetterEvent> deaths = new ArrayList<>();
-        for (Object entry : entries) {
-            if (entry instanceof Map<?, ?> table && deaths.size() < MAX_ENTRIES) {
+        for (int i = 0; i < entries.size(); i++) {
+            if (DeadLetterEvent.isKeptFromSender(i, entries.size()) && entries.get(i) instanceof Map<?, ?> table) {
                 DeadLetterEvent death = of(table);
                 if (death != null) {
                     deaths.add(death);
