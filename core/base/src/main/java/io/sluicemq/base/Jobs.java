@@ -41,6 +41,15 @@ public final class Jobs {
         });
     }
 
+    /** Runs one step now if the loop {@linkplain #hasTimeFor has time for} so many entries, and otherwise submits it. */
+    public void runOrExecute(int entries, Runnable step) {
+        if (hasTimeFor(entries)) {
+            step.run();
+        } else {
+            execute(step);
+        }
+    }
+
     /**
      * Runs steps now while {@link #hasTime} allows it, and submits the rest. Small work therefore usually completes at once,
      * but the caller cannot rely on that.

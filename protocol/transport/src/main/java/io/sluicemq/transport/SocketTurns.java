@@ -1,6 +1,5 @@
 package io.sluicemq.transport;
 
-import io.sluicemq.base.Jobs;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.base.LoopTimeScheduler.Meter;
@@ -82,12 +81,7 @@ final class SocketTurns {
 
     /** Runs a part of the connection's end, in a job if the loop is busy. The sockets of a process all end together. */
     void runEnd(Runnable step) {
-        Jobs jobs = loop.jobs(account.timeHolder());
-        if (jobs.hasTimeFor(END_ENTRIES)) {
-            step.run();
-        } else {
-            jobs.execute(step);
-        }
+        loop.jobs(account.timeHolder()).runOrExecute(END_ENTRIES, step);
     }
 
     /** Records a wait for a job. */

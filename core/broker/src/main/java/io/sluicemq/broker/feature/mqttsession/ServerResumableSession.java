@@ -15,8 +15,10 @@ import io.sluicemq.api.topology.Ownership;
 import io.sluicemq.api.topology.QueueKind;
 import io.sluicemq.api.topology.TopologyOperations.BindingSpec;
 import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
+import io.sluicemq.base.Jobs;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
+import io.sluicemq.base.TouchedEntries;
 import io.sluicemq.broker.eventloop.CrossLoopCallback;
 import io.sluicemq.broker.eventloop.LoopStorage;
 import io.sluicemq.broker.eventloop.LoopTasks;
@@ -47,6 +49,9 @@ final class ServerResumableSession implements ResumableSession {
 
     /** Marks a session whose bindings may differ from its filters; see {@link ReadableTopics}. */
     private static final String NARROWED = "n";
+
+    /** Publishing the will and deleting the queue take about as long as touching so many entries. */
+    private static final int CLOSE_ENTRIES = 32 * TouchedEntries.PER_OBJECT;
 
     private final ServerSession session;
     private final ClientSessionRegistry registry;
@@ -385,12 +390,13 @@ final class ServerResumableSession implements ResumableSession {
     public void close(long expiryMillis, @Nullable Will will, Runnable done) {
         releaseReservation();
         Loop home = host.home().loop();
+        Jobs jobs = home.jobs(session.holder());
         // The round trip to every loop lets the next connection find the requeued deliveries in their places, and
         // keeps the will behind the publishes with QoS 0, which have no completion.
-        Runnable close = () -> storage.loop().send(home, () -> {
+        Runnable close = () -> storage.loop().send(home, () -> jobs.runOrExecute(CLOSE_ENTRIES, () -> {
             registry.close(state, expiryMillis, will);
             home.send(storage.loop(), done);
-        });
+        }));
         storage.loop().execute(() -> storage.whenAppended(() -> tasks.afterAllLoops(close)));
     }
 }

@@ -151,7 +151,8 @@ final class DeadLetterAnnotations {
             int at = EncodedValueReader.firstItem(bytes, array);
             int entries = EncodedValueReader.items(bytes, array);
             for (int i = 0; i < entries; i++) {
-                if (DeadLetterEvent.isKeptFromSender(i, entries) && Amqp10TypeCode.isMap(EncodedValueReader.code(bytes, at))) {
+                if (DeadLetterEvent.isKeptFromSender(i, entries)
+                        && Amqp10TypeCode.isMap(EncodedValueReader.code(bytes, at))) {
                     add(deaths, bytes, at, EncodedValueReader.code(bytes, at));
                 }
                 at = EncodedValueReader.end(bytes, at);
