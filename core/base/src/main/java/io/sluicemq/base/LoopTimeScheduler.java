@@ -470,6 +470,11 @@ public final class LoopTimeScheduler {
             account.scheduleRenewal();
         }
 
+        /** Returns the jobs of the connection's application. */
+        public Jobs jobs() {
+            return loop.jobs(application.holder);
+        }
+
         /** Records a wait, which may also be one for a job. */
         public void countYield() {
             yields++;

@@ -537,7 +537,8 @@ final class Amqp091Channel implements ProtocolChannel, CommandQueue.Handler<Queu
     public void release() {
         commands.release(() -> {
             publishHandler.release();
-            consumeHandler.release(transaction);
+            // After an error, no response makes the client wait, so it may consume again at once.
+            consumeHandler.release(transaction, phase != Phase.FAILED);
         });
     }
 

@@ -12,6 +12,7 @@ import io.sluicemq.api.consumer.Delivery.Outcome;
 import io.sluicemq.api.consumer.DeliveryConstraint;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.topology.PublishDestination;
+import io.sluicemq.base.Jobs;
 import io.sluicemq.base.LogEvent;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
@@ -26,6 +27,7 @@ import io.sluicemq.protocol.common.consumer.LargeMessageConverter;
 import io.sluicemq.protocol.common.consumer.SessionTransaction;
 import io.sluicemq.protocol.common.consumer.UnackedDeliveries;
 import java.util.LinkedHashMap;
+import java.util.List;
 import java.util.Map;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
@@ -42,6 +44,9 @@ final class ChannelConsumeHandler {
 
     /** How long a basic.qos from py-amqp waits for the consumer that it may be meant for. See decision 0575. */
     private static final long UNUSED_QOS_NANOS = TimeUnit.SECONDS.toNanos(1);
+
+    /** A closing channel passes so many deliveries to their queues at once, which takes a few milliseconds. */
+    private static final int DIRECT_REQUEUES = 8192;
 
     private final Amqp091Channel channel;
     private final Amqp091Connection connection;
@@ -679,29 +684,61 @@ final class ChannelConsumeHandler {
 
     // ---- closing
 
-    /** Cancels all consumers and requeues their deliveries, oldest first because redelivery can be immediate. */
-    void release(@Nullable SessionTransaction<@Nullable ChannelConsumer> transaction) {
+    /**
+     * Cancels all consumers and requeues their deliveries, oldest first because redelivery can be immediate.
+     *
+     * @param mayYield whether many deliveries may return in a job, for which the channel's release then waits
+     */
+    void release(@Nullable SessionTransaction<@Nullable ChannelConsumer> transaction, boolean mayYield) {
         cancelUnusedQos();
-        for (ChannelConsumer consumer : consumers.values()) {
-            consumer.end();
-            if (consumer.isSubscribed()) {
-                cancelAtRelease(consumer);
-            }
-        }
+        consumers.values().forEach(ChannelConsumer::end);
+        List<ChannelConsumer> subscribed = consumers.values().stream().filter(ChannelConsumer::isSubscribed).toList();
         consumers.clear();
         if (replies != null) {
             endReplies();
         }
-        requeueAll(transaction);
+        if (mayYield && unacked.size() > DIRECT_REQUEUES) {
+            restoreUncommitted(transaction);
+            requeueInJob(subscribed);
+        } else {
+            subscribed.forEach(this::cancelAtRelease);
+            requeueAll(transaction);
+        }
         limiter.release(connection);
+    }
+
+    /** The consumers are cancelled last, so that no successor takes over a queue or a group before its messages are back. */
+    private void requeueInJob(List<ChannelConsumer> subscribed) {
+        subscribed.forEach(each -> each.handle().pause(ConsumerHandle.PauseReason.REQUESTED));
+        Callback<@Nullable Void> released = channel.<@Nullable Void>request(MethodId.BASIC_CANCEL, done -> {});
+        Jobs jobs = connection.session().loopTime().jobs();
+        jobs.submit(() -> {
+            while (unacked.size() > 0) {
+                if (!jobs.hasTimeFor(1)) {
+                    return true;
+                }
+                requeueUpTo(unacked.oldestId());
+            }
+            subscribed.forEach(this::cancelAtRelease);
+            released.onSuccess(null);
+            return false;
+        });
     }
 
     /** Requeues all unacknowledged deliveries, including those acknowledged in the uncommitted transaction. */
     void requeueAll(@Nullable SessionTransaction<@Nullable ChannelConsumer> transaction) {
+        restoreUncommitted(transaction);
+        requeueUpTo(lastDeliveryTag);
+    }
+
+    private void restoreUncommitted(@Nullable SessionTransaction<@Nullable ChannelConsumer> transaction) {
         if (transaction != null) {
             unacked.restore(transaction.discard());
         }
-        unacked.removeUpTo(lastDeliveryTag, connection.peer().qpidJms() ? release : requeue);
+    }
+
+    private void requeueUpTo(long deliveryTag) {
+        unacked.removeUpTo(deliveryTag, connection.peer().qpidJms() ? release : requeue);
     }
 
     private void cancelAtRelease(ChannelConsumer consumer) {

@@ -394,6 +394,20 @@ class ConsumersTest {
         assertThat(second.bodies(4)).containsExactly("1", "2", "3", "4");
     }
 
+    /** So many deliveries return in a job. */
+    @Test
+    @Spec("RabbitMQ x-single-active-consumer")
+    void shouldRequeueALargePrefetchBeforeTheNextSingleActiveConsumerReceives(InteropFixture lab) throws Exception {
+        String queue = lab.queue(table("x-single-active-consumer", true));
+        DeliveryRecorder first = consumeWithPrefetch(lab, queue, 9000);
+        DeliveryRecorder second = lab.consume(queue);
+        lab.sendNumbers(queue, 1, 9001);
+        List<String> held = first.bodies(9000);
+        first.getChannel().close();
+        assertThat(second.bodies(9000)).isEqualTo(held);
+        assertThat(second.bodies(1)).containsExactly("9001");
+    }
+
     @Test
     @Spec("0-9-1 basic.qos")
     void shouldKeepTheTurnOfAConsumerThatAcknowledgesInTime(InteropFixture lab) throws Exception {
