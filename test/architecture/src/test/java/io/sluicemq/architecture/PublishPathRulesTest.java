@@ -43,7 +43,8 @@ class PublishPathRulesTest {
                         BROKER + "feature.link.SequenceReceiver")
                 .check(ProductionCode.CLASSES);
         assertThat(usersOf(BROKER + "transaction.LocalTransaction", "enqueue"))
-                .containsOnly("MessageOperation.publish", "MessageOperation.retry", "ReplayOperation.publish");
+                .containsOnly("ReplayOperation.publish");
+        assertThat(usersOf(BROKER + "flow.deadletter.OperatorMoveRequest", "<init>")).containsOnly("MoveBatch.submit");
     }
 
     @Test
@@ -66,14 +67,14 @@ class PublishPathRulesTest {
                 .map(call -> call.getOriginOwner().getSimpleName())).containsOnly(
                         "BrokerJournal",
                         "PublishWriter", // the alarm is a condition of admission, also for wills and diverts
-                        "PendingPublish", // the connection's share, and then the commit's admission; moves and replays too
+                        "PendingPublish", // the connection's share, and then the commit's admission; copies and replays too
                         "ChunkWriter", // the connection's share
-                        "RerouteRequest", "SharedBodies", // growth is a condition of admission, also for deferred messages
+                        "RerouteRequest", "SharedBodies", // growth is a condition of admission, also for moves
                         "QueueJournalAdapter", "FanOutState", // a queue at its share writes nothing
                         "HistoryRecorder", // a history shrinks before any holder reaches its share
                         "HostImport"); // an import fails on a full disk
         assertThat(usersOf(BROKER + "flow.deadletter.SharedBodies", "share"))
-                .containsOnly("RerouteRequest.onAdmitted");
+                .containsOnly("DeadLetterRequest.onAdmitted");
         assertThat(usersOf(BROKER + "flow.deadletter.DeadLetterPublisher", "submit"))
                 .containsOnly("DeadLetterRouter.submit");
     }

@@ -12,13 +12,9 @@ import io.sluicemq.api.admin.MessageOperationStatus.State;
 import io.sluicemq.api.admin.MessageSelection;
 import io.sluicemq.api.admin.MessageState;
 import io.sluicemq.api.consumer.Delivery;
-import io.sluicemq.api.message.DeadLetterEvent;
 import io.sluicemq.api.message.Message;
-import io.sluicemq.api.message.SavedCopy;
-import io.sluicemq.api.topology.QueueOperation;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
-import io.sluicemq.broker.eventloop.QueueProxy;
 import io.sluicemq.broker.flow.AdmissionController;
 import io.sluicemq.broker.queue.MessageScan.Match;
 import io.sluicemq.broker.queue.MessageScan.Slice;
@@ -27,7 +23,6 @@ import io.sluicemq.broker.settings.AddressFullPolicy;
 import io.sluicemq.broker.transaction.LocalTransaction;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.Objects;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
@@ -35,19 +30,20 @@ import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Applies an action to messages in batches. Each batch is one transaction, so a message is always in either its source
- * or its target. A batch that fails is halved, so that the target receives as many messages as fit; only a single
+ * Applies an action to messages in batches. A {@link MoveBatch} reroutes those that leave their queue. A batch of copies
+ * is one transaction, which is halved if it fails, so that the target receives as many messages as fit; only a single
  * message waits for capacity. A subclass can supply the messages and choose their target. Owned by the session's loop.
  *
- * <p>Invariant: each message taken is settled by a successful commit or released to its original position.
+ * <p>Invariant: each message taken is moved, deleted or released to its original position.
  */
 @LoopOwned
 public class MessageOperation {
 
-    private static final int MAX_BATCH = 1000;
-    private static final long BLOCK_TIMEOUT_NANOS = TimeUnit.SECONDS.toNanos(60);
+    static final int MAX_BATCH = 1000;
+    static final String NO_ROUTE = "the destination routes a message to no queue";
+    static final long BLOCK_TIMEOUT_NANOS = TimeUnit.SECONDS.toNanos(60);
 
-    /** The source would remove a message that its target has dropped. */
+    /** The result would count a message that its target has dropped. */
     private static final Set<AddressFullPolicy> DECLINED_ALWAYS = Set.of(AddressFullPolicy.DROP);
 
     private static final Set<AddressFullPolicy> DECLINED_BY_BATCHES =
@@ -64,6 +60,9 @@ public class MessageOperation {
 
     /** Null unless the messages come from a queue. Those of an import are all pending from the start. */
     private @Nullable MessageCursor messages;
+
+    /** The batch of moves in progress, or null. */
+    private @Nullable MoveBatch moves;
 
     private boolean hasMore;
     private boolean cancelled;
@@ -88,10 +87,15 @@ public class MessageOperation {
         this.progress = progress;
         this.onEnd = onEnd;
         session.producers().ignoreUnrouted(); // such a message stays in its source
-        cancellation.thenRun(() -> session.loop().execute(() -> {
-            cancelled = true;
-            admission.rejectBlocked(0);
-        }));
+        cancellation.thenRun(() -> session.loop().execute(this::cancel));
+    }
+
+    private void cancel() {
+        cancelled = true;
+        admission.rejectBlocked(0);
+        if (moves != null) {
+            moves.cancel();
+        }
     }
 
     void start(MessageSelection chosen) {
@@ -100,6 +104,7 @@ public class MessageOperation {
             selection = selection.and(message -> !message.deaths().isEmpty());
         }
         messages = new MessageCursor(session, queue, selection, "", !onlyCounts() && messageAction.kind() != Kind.COPY);
+        action.onEnd(this::cancel);
         startFetching(selection.limit(), selection.ids().size());
     }
 
@@ -168,6 +173,8 @@ public class MessageOperation {
                 onApplied(pending.size());
             } else if (messageAction.kind() == Kind.DELETE) {
                 delete();
+            } else if (pending.getFirst().taken() != null) {
+                move();
             } else {
                 commit(pending.subList(0, Math.min(batchSize, pending.size())));
             }
@@ -199,37 +206,50 @@ public class MessageOperation {
         removed.seal();
     }
 
+    private void move() {
+        moves = new MoveBatch(action, requireNonNull(messages).queue(), messageAction, pending,
+                new MoveBatch.Listener() {
+                    @Override
+                    public void onBlocked(int moved, BrokerError cause) {
+                        progress.accept(new MessageOperationStatus(
+                                State.BLOCKED, total, examined, processed + moved, skipped, 0, cause));
+                    }
+
+                    @Override
+                    public void onStored(int moved, int unroutable, @Nullable BrokerError error) {
+                        moves = null;
+                        pending.subList(0, moved + unroutable).clear();
+                        processed += moved;
+                        skipped += unroutable;
+                        if (error != null && !cancelled) {
+                            end(error);
+                        } else {
+                            progress.accept(status(State.RUNNING, 0, null));
+                            advance();
+                        }
+                    }
+                });
+        moves.resume();
+    }
+
     private void commit(List<Match> batch) {
         LocalTransaction transaction = (LocalTransaction) session.beginTransaction();
         int routed = 0;
         while (routed < batch.size() && publish(transaction, batch.get(routed).message())) {
             routed++;
         }
-        boolean moves = messages != null && transaction.tryMove(messages.queue(),
-                batch.stream().limit(routed).map(Match::taken).filter(Objects::nonNull).toList());
-        if (!moves && routed > 0 && action.alarm() instanceof String alarm) {
+        if (routed == 0) {
+            end(notAllowed(NO_ROUTE));
+        } else if (action.alarm() instanceof String alarm) {
             transaction.rollback();
-            if (routed > 1 && batch.getFirst().taken() != null) {
-                batchSize = 1;
-                advance();
-            } else {
-                end(new BrokerError.Unavailable(alarm));
-            }
-        } else if (routed > 0) {
-            commit(transaction, routed);
-        } else if (messageAction.kind() == Kind.RETRY) {
-            pending.removeFirst().release();
-            skipped++;
-            advance();
+            end(new BrokerError.Unavailable(alarm));
         } else {
-            end(notAllowed("the destination routes a message to no queue"));
+            commit(transaction, routed);
         }
     }
 
     private void commit(LocalTransaction transaction, int count) {
         transaction.decline(count == 1 ? DECLINED_ALWAYS : DECLINED_BY_BATCHES);
-        transaction.settle(pending.stream().limit(count).map(Match::taken).filter(Objects::nonNull).toList(),
-                Delivery.Outcome.MOVED);
         Loop.Timer timeout =
                 session.loop().schedule(BLOCK_TIMEOUT_NANOS, () -> admission.rejectBlocked(BLOCK_TIMEOUT_NANOS));
         transaction.commit(Callback.then(() -> {
@@ -251,38 +271,9 @@ public class MessageOperation {
 
     /** Returns false if the message reaches no queue. */
     protected boolean publish(LocalTransaction transaction, Message message) {
-        if (messageAction.kind() == Kind.DELIVER) {
-            QueueProxy own = requireNonNull(messages).queue();
-            // A delay queue routes by all keys, and would schedule a message without a delivery time again.
-            Message due = own.queue().kind().disposal().isDelayed()
-                    ? message.afterDelay(message.extraKeys()).notBefore(now())
-                    : message.republished(message.exchange(), message.routingKey(), now()).notBefore(0);
-            transaction.enqueue(due.arrivedBy(message.arrivalAddress(own.queue().id())), own,
-                    SavedCopy.NOT_DELIVERED);
-            return true;
-        }
-        if (messageAction.kind() == Kind.RETRY) {
-            return retry(transaction, message);
-        }
         Message copy = message.republished(messageAction.exchange(), messageAction.routingKey(), now());
         // A direct reply is not stored, and is dropped if its requester has disconnected.
         return !session.producers().isDirectReply(copy) && transaction.publish(copy).queueCount() > 0;
-    }
-
-    /** Returns a dead letter to the queue that it left. Routing it again would give other queues a second copy. */
-    private boolean retry(LocalTransaction transaction, Message message) {
-        DeadLetterEvent death = message.deaths().getFirst();
-        QueueProxy failed = session.host().table().queue(death.queue());
-        // A queue without producers of its own delivers a message under its address, which an import can choose.
-        if (failed == null || session.authorizer().check(QueueOperation.RETRY, death.queue()) != null
-                || (!failed.spec().kind().allows(QueueOperation.PUBLISH)
-                        && session.producers().checkPublishAccess(death.exchange(), death.routingKey()) != null)) {
-            return false;
-        }
-        transaction.enqueue(message.republished(death.exchange(), death.routingKey(), now())
-                .arrivedBy(Objects.requireNonNullElse(death.arrivalAddress(), death.publishAddress())), failed,
-                SavedCopy.NOT_DELIVERED);
-        return true;
     }
 
     private long now() {

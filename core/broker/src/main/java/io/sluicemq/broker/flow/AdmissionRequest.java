@@ -363,13 +363,18 @@ public abstract class AdmissionRequest {
         return messagesIn(target.queue().account());
     }
 
-    /** The bytes that must be free in the account for the request to be admitted. */
-    long neededBytes(CapacityAccount account) {
-        return bytesIn(account);
+    /** Returns null unless the request takes over the capacity of messages that it removes. */
+    protected @Nullable NetReservation net() {
+        return null;
     }
 
-    long neededMessages(CapacityAccount account) {
-        return messagesIn(account);
+    /** The bytes that must be free in the account for the request to be admitted. */
+    final long neededBytes(CapacityAccount account) {
+        return net() instanceof NetReservation net ? net.neededBytes(account) : bytesIn(account);
+    }
+
+    final long neededMessages(CapacityAccount account) {
+        return net() instanceof NetReservation net ? net.neededMessages(account) : messagesIn(account);
     }
 
     /** The most bytes that the request could use if the gate granted them. */
@@ -429,6 +434,9 @@ public abstract class AdmissionRequest {
      * @return null on success, otherwise an account that lacks capacity
      */
     protected @Nullable CapacityAccount reserve(Loop here, CapacityAccount.@Nullable Grant pool) {
+        if (net() instanceof NetReservation net) {
+            return net.reserve(here, pool);
+        }
         for (int i = 0; i < exchanges.length; i++) {
             if (isChargedTo(exchanges[i])) {
                 CapacityAccount full = exchanges[i].reserve(
@@ -503,7 +511,11 @@ public abstract class AdmissionRequest {
     }
 
     /** Undoes {@link #reserve}. */
-    public void release(Loop here, CapacityAccount.@Nullable Grant pool) {
+    public final void release(Loop here, CapacityAccount.@Nullable Grant pool) {
+        if (net() instanceof NetReservation net) {
+            net.release(here, pool);
+            return;
+        }
         for (int i = 0; i < targets.length; i++) {
             if (reserved[i]) {
                 targets[i].queue().account().unreserve(here, bytes(i), messages(i), pool);

@@ -90,7 +90,7 @@ public abstract class MessageAdmissionRequest extends AdmissionRequest {
     }
 
     @Override
-    protected final void addMessagesTo(RateClaim rates) {
+    protected void addMessagesTo(RateClaim rates) {
         rates.add(message, targets(), sizeBytes);
     }
 

@@ -68,7 +68,7 @@ public final class AdmittedTransaction {
     public void complete(boolean commit, AtomicJob task) {
         buffer.onCommitted(); // the queues own the records in either case
         if (commit) {
-            request.transferCapacity(storage.loop());
+            request.net().transferCapacity(storage.loop());
             task.forEach(publishes, publish -> publish.onCommitted(storage, memory, counters));
             task.forEach(publishes, this::recordDuplicateId);
         } else {

@@ -7,19 +7,19 @@ import io.sluicemq.api.Callback;
 import io.sluicemq.api.Completion;
 import io.sluicemq.api.admin.Counter;
 import io.sluicemq.api.consumer.Delivery;
-import io.sluicemq.api.message.BodyStore;
+import io.sluicemq.api.message.DeadLetterEvent;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.producer.BlockedReason;
 import io.sluicemq.api.topology.QueueKind;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.base.loan.Medium;
-import io.sluicemq.base.loan.RerouteLoans.Purpose;
 import io.sluicemq.broker.eventloop.LoopStorage;
 import io.sluicemq.broker.eventloop.QueueProxy;
 import io.sluicemq.broker.eventloop.RoutingResult;
 import io.sluicemq.broker.flow.AdmissionController;
+import io.sluicemq.broker.flow.AdmissionRequest;
 import io.sluicemq.broker.flow.Condition;
-import io.sluicemq.broker.flow.NetAdmissionRequest;
+import io.sluicemq.broker.flow.NetReservation;
 import io.sluicemq.broker.flow.PublishDeferrer;
 import io.sluicemq.broker.flow.RouteChanges;
 import io.sluicemq.broker.flow.SessionRateLimits.RateClaim;
@@ -28,7 +28,6 @@ import io.sluicemq.broker.flow.publish.SessionFlow;
 import io.sluicemq.broker.flow.publish.SessionLoans;
 import io.sluicemq.broker.flow.publish.SpaceDemand;
 import io.sluicemq.broker.observe.metrics.LoopCounters;
-import io.sluicemq.broker.queue.Queue;
 import io.sluicemq.broker.queue.entry.CommittedMessage;
 import io.sluicemq.broker.queue.entry.QueueEntry;
 import io.sluicemq.broker.resource.capacity.CapacityAccount;
@@ -51,7 +50,7 @@ import org.jspecify.annotations.Nullable;
 
 /** Reserves the capacity of one commit in every account, and then in every queue that may reject its messages. */
 @LoopOwned
-final class CommitRequest extends NetAdmissionRequest implements PublishDeferrer.Deferrable {
+final class CommitRequest extends AdmissionRequest implements PublishDeferrer.Deferrable {
 
     private static final BrokerError CANCELLED =
             new BrokerError.Unavailable("connection closed while the commit was blocked");
@@ -70,6 +69,7 @@ final class CommitRequest extends NetAdmissionRequest implements PublishDeferrer
     private final LoopMemoryTracker memory;
     private final LoopCounters counters;
     private final Map<CapacityAccount, long[]> exchanges;
+    private final NetReservation net = new NetReservation(this, this::removedEntries, this::deadLetteredEntries);
     /** The queues for which the drop policy has discarded a message. */
     private @Nullable Set<QueueProxy> droppedBy;
     private boolean passedAlarms;
@@ -146,12 +146,22 @@ final class CommitRequest extends NetAdmissionRequest implements PublishDeferrer
     }
 
     @Override
-    protected List<QueueEntry> removedEntries() {
+    protected NetReservation net() {
+        return net;
+    }
+
+    /** A message that is dead-lettered frees nothing yet: it counts against its queue until it reaches its target. */
+    private static boolean freesCapacity(QueueEntry entry, Delivery.Outcome outcome) {
+        return outcome.isFinal()
+                || (outcome == Delivery.Outcome.REJECTED
+                        && !entry.owner().options().deadLetters(DeadLetterEvent.Reason.REJECTED));
+    }
+
+    private List<QueueEntry> removedEntries() {
         return settledEntries((entry, outcome) -> freesCapacity(entry, outcome));
     }
 
-    @Override
-    protected List<QueueEntry> deadLetteredEntries() {
+    private List<QueueEntry> deadLetteredEntries() {
         return settledEntries(
                 (entry, outcome) -> outcome == Delivery.Outcome.REJECTED && !freesCapacity(entry, outcome));
     }
@@ -250,7 +260,7 @@ final class CommitRequest extends NetAdmissionRequest implements PublishDeferrer
         SessionFlow flow = transaction.session().flow();
         RoutingResult route = RoutingResult.of(targets());
         boolean persistent = all.stream().anyMatch(PendingPublish::isJournaled);
-        if (!flow.alarm().appliesTo(route, persistent) || isMove()) {
+        if (!flow.alarm().appliesTo(route, persistent)) {
             return transaction.session().isAdmin() ? null : flow.alarm().blockForWaitingWrites(route, persistent);
         }
         if (!transaction.session().isAdmin()) {
@@ -266,52 +276,6 @@ final class CommitRequest extends NetAdmissionRequest implements PublishDeferrer
     private boolean repaysItself() {
         long freedBytes = freedSpace().sizeBytes();
         return freedBytes > 0 && addedSpace().sizeBytes() <= freedBytes;
-    }
-
-    /** Whether it is an operator's move to which only a share of the disk could apply. */
-    private boolean isMove() {
-        return transaction.movedFrom() instanceof QueueProxy source && buffer.isMoveFrom(source);
-    }
-
-    /** A move frees its space only once the journal has reclaimed it. */
-    @Override
-    protected @Nullable String blockingGrowth() {
-        if (!isMove()) {
-            return null;
-        } else if (storage.disk().awaitsReclaim()) {
-            return "the journal has no capacity";
-        }
-        return borrower() instanceof Queue target && !memory.budget().workers().reroutes()
-                .mayBorrow(requireNonNull(transaction.movedFrom()).queue(), target, Purpose.COPY, copyBytes())
-                        ? "queue '" + target.name() + "' has reached its share of the disk"
-                        : null;
-    }
-
-    /** Returns the target of a move if that is at its share and other queues may keep the original, and otherwise null. */
-    private @Nullable Queue borrower() {
-        return targets().length == 1 && targets()[0].queue().disk().blocks(true)
-                && removedEntries().stream().anyMatch(each -> each.exclusiveBytes() == 0) ? targets()[0].queue() : null;
-    }
-
-    /** The chunks of a large body are not copied. */
-    private long copyBytes() {
-        return Math.min(bytes(0), BodyStore.THRESHOLD_BYTES);
-    }
-
-    private void recordMove(QueueProxy source) {
-        if (borrower() instanceof Queue target) {
-            memory.budget().workers().reroutes().charge(target, Purpose.COPY, copyBytes());
-        }
-        for (PendingPublish publish : all) {
-            Queue target = publish.route().targets()[0].queue();
-            if (target.disk().blocks(true)) {
-                int bytes = publish.sizeBytes();
-                boolean journaled = publish.isJournaled();
-                target.disk().addBorrowedBytes(journaled ? 0 : bytes);
-                source.run(storage.loop(),
-                        () -> source.home().storage().disk().onMoved(source.queue(), target, bytes, journaled));
-            }
-        }
     }
 
     /** Returns the space of the messages to which an alarm applies. */
@@ -350,7 +314,7 @@ final class CommitRequest extends NetAdmissionRequest implements PublishDeferrer
         }
     }
 
-    /** An operator's move can relieve an overload, so it is not limited. */
+    /** Rate limits apply to producers, and not to an operator's copies, imports and replays. */
     @Override
     protected void addMessagesTo(RateClaim rates) {
         if (!transaction.session().isAdmin()) {
@@ -554,9 +518,6 @@ final class CommitRequest extends NetAdmissionRequest implements PublishDeferrer
             } else {
                 if (loan != null) {
                     loan.onAdmitted(offset);
-                }
-                if (transaction.movedFrom() instanceof QueueProxy source) {
-                    recordMove(source);
                 }
                 new CommitTask(this).start();
             }

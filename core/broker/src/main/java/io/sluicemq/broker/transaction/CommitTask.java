@@ -223,7 +223,7 @@ final class CommitTask implements Runnable {
             request.buffer().onCommitted();
         }
         ids.onCommitted();
-        request.transferCapacity(storage.loop());
+        request.net().transferCapacity(storage.loop());
         task.forEach(all, publish -> publish.onCommitted(storage, memory, counters));
         for (int i = 0; i < request.targets().length; i++) {
             QueueProxy proxy = request.targets()[i];

@@ -21,7 +21,6 @@ import io.sluicemq.broker.flow.RoutingView;
 import io.sluicemq.broker.flow.credit.CreditReservation;
 import io.sluicemq.broker.flow.publish.SessionFlow;
 import io.sluicemq.broker.queue.entry.CommittedMessage;
-import io.sluicemq.broker.queue.entry.QueueEntry;
 import io.sluicemq.broker.queue.entry.UncommittedDeliveries;
 import io.sluicemq.broker.settings.AddressFullPolicy;
 import java.util.ArrayList;
@@ -81,7 +80,6 @@ public final class LocalTransaction implements Transaction {
 
     private @Nullable Runnable onBlocked;
     private @Nullable Producer orderedWith;
-    private @Nullable QueueProxy movedFrom;
 
     /** The policies under which a full address fails the commit instead. */
     private Set<AddressFullPolicy> declined = Set.of();
@@ -222,24 +220,6 @@ public final class LocalTransaction implements Transaction {
     /** Makes the commit fail at a full address that has one of these policies. */
     public void decline(Set<AddressFullPolicy> policies) {
         declined = policies;
-    }
-
-    /**
-     * Makes the commit a move, which waits for no share of the disk, or returns false if it needs more than it frees.
-     * A single message may have an original that other queues keep. It then borrows its copy, as a dead letter does.
-     *
-     * @param originals one delivery for each message, all of which the caller settles in this transaction
-     */
-    public boolean tryMove(QueueProxy source, List<Delivery> originals) {
-        boolean frees = !originals.isEmpty() && originals.stream()
-                .allMatch(each -> each.origin() instanceof QueueEntry entry && entry.exclusiveBytes() > 0);
-        movedFrom = (frees || originals.size() == 1) && uncommitted.isMoveFrom(source) ? source : null;
-        return movedFrom != null;
-    }
-
-    @Nullable
-    QueueProxy movedFrom() {
-        return movedFrom;
     }
 
     @Override

@@ -123,14 +123,6 @@ final class TransactionBuffer {
         }
     }
 
-    /** Returns whether each message has one target, and may borrow the space there like a dead letter. */
-    boolean isMoveFrom(QueueProxy source) {
-        return !memory.alarms().hasDiskAlarm() && !memory.alarms().blocksAllProducers()
-                && publishes.stream().map(PendingPublish::route)
-                        .allMatch(route -> route.size() == 1 && !route.exceedsMemoryShare()
-                                && storage.disk().admitsMove(source.queue(), route.targets()[0].queue()));
-    }
-
     /** Gives the message at this index a new route. {@link #regroup} must follow. */
     void follow(int index, NewRoute found) {
         PendingPublish publish = publishes.get(index);

@@ -372,6 +372,30 @@ class MoveOnFullDiskTest {
         assertThat(status).isCompleted();
     }
 
+    @ParameterizedTest
+    @ValueSource(booleans = {true, false})
+    void shouldResumeOrFailAnOperatorsMoveThatWaitsForAFullJournal(boolean spaceReturns) {
+        List.of("dead", "work").forEach(queue -> worker.declaresDurable(queue, Map.of()));
+        IntStream.range(0, 20).forEach(_ -> worker.publishes(persistent("", "dead", BODY)));
+        broker.disk.setCapacityBytes(FREE_LIMIT_BYTES);
+        broker.advanceMillis(1000);
+        AdminCaller operator = new AdminCaller(UserPrincipal.named("guest", UserAccess.ALL), "test");
+
+        var status = broker.engine.operations(null).apply(operator, "/", "dead", MessageSelection.ALL,
+                MessageAction.toQueue(MessageAction.Kind.MOVE, "work"));
+        broker.advanceMillis(1000);
+        assertThat(status).isNotDone();
+        if (spaceReturns) {
+            broker.disk.setCapacityBytes(4L << 20);
+        }
+        IntStream.range(0, spaceReturns ? 3 : 61).forEach(_ -> broker.advanceMillis(1000));
+
+        assertThat(status).isDone();
+        assertThat(status.isCompletedExceptionally()).isEqualTo(!spaceReturns);
+        assertThat(worker.depth(spaceReturns ? "work" : "dead")).isEqualTo(20);
+        assertThat(worker.depth(spaceReturns ? "dead" : "work")).isZero();
+    }
+
     @Test
     void shouldBoundThePendingDeadLettersOfAllQueuesTogether() {
         start(1 << 20);

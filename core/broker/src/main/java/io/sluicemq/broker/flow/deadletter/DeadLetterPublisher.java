@@ -53,7 +53,7 @@ public final class DeadLetterPublisher {
     private static final ConnectionIdentity DELAYED_EXCHANGE = ConnectionIdentity.named("the delayed exchange");
 
     /** An admitted message waiting for journal capacity. */
-    private record PendingJournalWrite(RerouteRequest request, RoutingResult route, int chargedBytes) {}
+    private record PendingJournalWrite(DeadLetterRequest request, RoutingResult route, int chargedBytes) {}
 
     private final RoutingView host;
     private final LoopStorage storage;
@@ -65,7 +65,7 @@ public final class DeadLetterPublisher {
     private final ArrayDeque<PendingJournalWrite> pendingWrites = new ArrayDeque<>();
     private final AdmissionController admission;
 
-    private final RerouteRequest.Context context;
+    private final DeadLetterRequest.Context context;
     /** Has an entry while a queue has blocked or uncharged messages. */
     private final Map<Queue, SourceQueueState> byQueue = new IdentityHashMap<>(0);
     private final Map<Queue, Long> blockedBytes = new IdentityHashMap<>(0);
@@ -106,7 +106,7 @@ public final class DeadLetterPublisher {
             checkedSettings = host.settings();
             checkedChanges = changes;
             checkedOptions = queue.options();
-            if ((changed && requestsOf(queue).anyMatch(RerouteRequest::isOutdated))
+            if ((changed && requestsOf(queue).anyMatch(DeadLetterRequest::isOutdated))
                     || topicsChanged) {
                 withdraw(queue).forEach(router::reroute);
             } else if (growthWaits > 0) {
@@ -132,7 +132,7 @@ public final class DeadLetterPublisher {
                 ConnectionIdentity.named("virtual host '" + host.name() + "'"), true);
         this.router = new DeadLetterRouter(host, tasks, memory, metrics, routeWatchers, createOnDemand,
                 new DueMessages(host, overdueQueues), this);
-        this.context = new RerouteRequest.Context(host, storage, memory, metrics, admission, admission::retryBlocked,
+        this.context = new DeadLetterRequest.Context(host, storage, memory, metrics, admission, admission::retryBlocked,
                 router, this, new SharedBodies(storage, memory));
     }
 
@@ -189,10 +189,10 @@ public final class DeadLetterPublisher {
 
             @Override
             public List<Message> blockedMessages() {
-                Stream<RerouteRequest> admitted = pendingWrites.stream().map(PendingJournalWrite::request);
+                Stream<DeadLetterRequest> admitted = pendingWrites.stream().map(PendingJournalWrite::request);
                 Stream<SourceMessage> submitted =
-                        Stream.concat(admitted, requestsOf(queue)).filter(RerouteRequest::hasMessage)
-                                .map(RerouteRequest::source).filter(each -> each.queue() == queue);
+                        Stream.concat(admitted, requestsOf(queue)).filter(DeadLetterRequest::hasMessage)
+                                .map(DeadLetterRequest::source).filter(each -> each.queue() == queue);
                 return Stream
                         .concat(submitted, Stream.ofNullable(router.heldBy(queue)).flatMap(each -> each.all().stream()))
                         .map(SourceMessage::message).toList();
@@ -246,14 +246,14 @@ public final class DeadLetterPublisher {
         return admission.isIdle() ? 0 : admission.blockedRequests(queue).size() - (hasReturned(queue) ? 1 : 0);
     }
 
-    private Stream<RerouteRequest> requestsOf(Queue queue) {
-        return admission.blockedRequests(queue).stream().map(RerouteRequest.class::cast);
+    private Stream<DeadLetterRequest> requestsOf(Queue queue) {
+        return admission.blockedRequests(queue).stream().map(DeadLetterRequest.class::cast);
     }
 
     /** Ends the queue's requests that have reserved nothing, and returns their messages in order. */
     List<SourceMessage> withdraw(Queue queue) {
         List<SourceMessage> messages = new ArrayList<>();
-        admission.withdraw(queue).stream().sorted(AdmissionRequest.SUBMISSION_ORDER).map(RerouteRequest.class::cast)
+        admission.withdraw(queue).stream().sorted(AdmissionRequest.SUBMISSION_ORDER).map(DeadLetterRequest.class::cast)
                 .forEach(request -> {
                     if (request.hasMessage()) {
                         messages.add(request.abandon());
@@ -298,14 +298,14 @@ public final class DeadLetterPublisher {
     private long uncharge(Queue queue, CapacityAccount full, long bytes) {
         long freed = 0;
         for (AdmissionRequest each : admission.blockedRequests(queue)) {
-            if (!((RerouteRequest) each).hasMessage()) {
+            if (!((DeadLetterRequest) each).hasMessage()) {
                 continue;
             }
-            boolean exceeds = ((RerouteRequest) each).isExcessIn(full);
+            boolean exceeds = ((DeadLetterRequest) each).isExcessIn(full);
             if (!exceeds && (freed >= bytes || isUnchargeLimitReached(queue))) {
                 break;
             }
-            freed += ((RerouteRequest) each).uncharge(!exceeds);
+            freed += ((DeadLetterRequest) each).uncharge(!exceeds);
         }
         return freed;
     }
@@ -320,7 +320,7 @@ public final class DeadLetterPublisher {
         state(queue).replaced += forAnother ? 1 : 0;
     }
 
-    void onBlocked(Queue queue, RerouteRequest request) {
+    void onBlocked(Queue queue, DeadLetterRequest request) {
         SourceQueueState state = state(queue);
         state.blockedCount++;
         state.returned |= !request.hasMessage();
@@ -328,7 +328,7 @@ public final class DeadLetterPublisher {
         retryIfOutdated(queue, request);
     }
 
-    void retryIfOutdated(Queue queue, RerouteRequest request) {
+    void retryIfOutdated(Queue queue, DeadLetterRequest request) {
         if (request.isOutdated()) {
             state(queue).checkedChanges = -1;
             router.retry(state(queue));
@@ -336,7 +336,7 @@ public final class DeadLetterPublisher {
     }
 
     /** The end of a request may allow the next blocked one to be uncharged. */
-    void onEnded(Queue queue, RerouteRequest request, boolean wasBlocked, boolean replaced) {
+    void onEnded(Queue queue, DeadLetterRequest request, boolean wasBlocked, boolean replaced) {
         SourceQueueState others = byQueue.get(queue);
         if (others == null) {
             return;
@@ -381,7 +381,7 @@ public final class DeadLetterPublisher {
         return !pendingWrites.isEmpty() && (journaled || blockedBytes.containsKey(source));
     }
 
-    void awaitJournal(RerouteRequest request, RoutingResult route) {
+    void awaitJournal(DeadLetterRequest request, RoutingResult route) {
         // A fan-out has charged the message already.
         int chargedBytes = request.message().isFannedOut() ? 0 : request.message().memoryBytes();
         pendingWrites.add(new PendingJournalWrite(request, route, chargedBytes));
@@ -409,8 +409,8 @@ public final class DeadLetterPublisher {
     /** Returns false if the source must keep the message until it is resumed. */
     boolean submit(Reroute reroute, List<QueueProxy> targets) {
         QueueProxy[] route = targets.toArray(QueueProxy[]::new);
-        RerouteRequest request =
-                new RerouteRequest(context, reroute, route, reroute.kind().sharedGrowth(reroute, route));
+        DeadLetterRequest request =
+                new DeadLetterRequest(context, reroute, route, reroute.kind().sharedGrowth(reroute, route));
         admission.submit(request, reroute.queue());
         return request.hasMessage();
     }

@@ -37,7 +37,7 @@ final class EmptyTargetsWatch implements RouteRetries.Retry {
     }
 
     private final Queue source;
-    private final RerouteRequest request;
+    private final DeadLetterRequest request;
     private final DeadLetterRouter router;
     private final CapacityAccount full;
     private final List<DueRoute> dueRoutes = new ArrayList<>(0);
@@ -47,7 +47,7 @@ final class EmptyTargetsWatch implements RouteRetries.Retry {
     private Runnable cancellation = () -> {};
     private boolean cancelled;
 
-    EmptyTargetsWatch(Queue source, RerouteRequest request, DeadLetterRouter router, CapacityAccount full) {
+    EmptyTargetsWatch(Queue source, DeadLetterRequest request, DeadLetterRouter router, CapacityAccount full) {
         this.source = source;
         this.request = request;
         this.router = router;

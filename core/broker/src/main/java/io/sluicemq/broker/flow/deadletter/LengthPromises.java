@@ -1,5 +1,6 @@
 package io.sluicemq.broker.flow.deadletter;
 
+import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
@@ -15,13 +16,15 @@ import org.jspecify.annotations.Nullable;
 @LoopOwned
 final class LengthPromises {
 
+    record Refusal(QueueProxy target, BrokerError error) {}
+
     private final Loop loop;
     private final Message message;
     private final List<QueueProxy> targets;
     private final @Nullable RerouteWait wait;
 
     private int promised;
-    private @Nullable QueueProxy refusedBy;
+    private @Nullable Refusal refusal;
     private Runnable onAnswered = () -> {};
 
     /** @param wait null unless a refusal begins a wait for that target */
@@ -42,13 +45,13 @@ final class LengthPromises {
     }
 
     @Nullable
-    QueueProxy refusedBy() {
-        return refusedBy;
+    Refusal refusal() {
+        return refusal;
     }
 
     /** Runs the task once all targets have promised or one has refused, but not before the caller has returned. */
     void whenAnswered(Runnable task) {
-        if (isComplete() || refusedBy != null) {
+        if (isComplete() || refusal != null) {
             loop.execute(task);
         } else {
             onAnswered = task;
@@ -64,10 +67,10 @@ final class LengthPromises {
         QueueProxy target = targets.get(promised);
         Loop targetLoop = target.home().loop();
         Runnable task = () -> {
-            // The admission of a dead letter with a deleted target routes it again.
-            boolean accepted =
-                    target.queue().isRemoved() || target.queue().promise(List.of(new PromisedMessage(message))) == null;
-            targetLoop.send(loop, accepted ? this::onPromised : () -> onFull(target));
+            // The admission of a reroute with a deleted target routes it again.
+            BrokerError error =
+                    target.queue().isRemoved() ? null : target.queue().promise(List.of(new PromisedMessage(message)));
+            targetLoop.send(loop, error == null ? this::onPromised : () -> onFull(target, error));
         };
         if (promised > 0 && targetLoop == loop) {
             loop.execute(task); // a direct call would recurse once per target
@@ -81,7 +84,7 @@ final class LengthPromises {
         ask();
     }
 
-    private void onFull(QueueProxy target) {
+    private void onFull(QueueProxy target, BrokerError error) {
         if (wait != null && !wait.tryAwaitLength(target, message.bodyBytes())) {
             target.run(loop, () -> {
                 target.queue().promiseBeyondLimit(List.of(new PromisedMessage(message)));
@@ -90,7 +93,7 @@ final class LengthPromises {
             return;
         }
         withdraw();
-        refusedBy = target;
+        refusal = new Refusal(target, error);
         onAnswered.run();
     }
 

@@ -16,16 +16,16 @@ enum NetGrowth {
     /** It has several targets, or other queues keep the original. */
     COPY;
 
-    static NetGrowth of(SourceMessage source, Message copy, int targets, boolean journaled) {
-        Message original = source.message();
-        boolean hasRecord = source.portion() > 0;
-        if (targets > 1 || (hasRecord ? isShared(original, source.portion()) : original.isFannedOut())) {
+    /** @param portion the bytes of the original's record that its queue retains, or 0 */
+    static NetGrowth of(Message original, int portion, Message copy, int targets, boolean journaled) {
+        boolean hasRecord = portion > 0;
+        if (targets > 1 || (hasRecord ? isShared(original, portion) : original.isFannedOut())) {
             return COPY;
         } else if (journaled != hasRecord) {
             return HEADER;
         }
         boolean larger = journaled
-                ? lengthOf(copy) + TransferSource.BYTES > source.portion()
+                ? lengthOf(copy) + TransferSource.BYTES > portion
                 : copy.memoryBytes() > original.memoryBytes();
         return larger ? HEADER : NONE;
     }

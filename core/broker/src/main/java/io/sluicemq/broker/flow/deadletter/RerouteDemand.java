@@ -13,16 +13,17 @@ import org.jspecify.annotations.Nullable;
  * @param recordBytes the size of the new record
  * @param headerBytes the part of it that the original does not have
  * @param continues whether the original is a dead letter already
+ * @param isDeadLetter whether the copy is one
  */
-record RerouteDemand(NetGrowth growth, int recordBytes, int headerBytes, boolean continues) {
+record RerouteDemand(NetGrowth growth, int recordBytes, int headerBytes, boolean continues, boolean isDeadLetter) {
 
     /** The amount that a target would borrow from the {@link io.sluicemq.base.loan.RerouteLoans}. */
     record Loan(Queue target, Purpose purpose, int bytes) {}
 
-    static RerouteDemand of(SourceMessage source, Message copy, int targets, boolean journaled) {
-        return new RerouteDemand(NetGrowth.of(source, copy, targets, journaled),
+    static RerouteDemand of(Message original, int portion, Message copy, int targets, boolean journaled) {
+        return new RerouteDemand(NetGrowth.of(original, portion, copy, targets, journaled),
                 NetGrowth.lengthOf(copy) + (journaled ? TransferSource.BYTES : 0),
-                NetGrowth.headerBytes(source.message(), copy), !source.message().deaths().isEmpty());
+                NetGrowth.headerBytes(original, copy), !original.deaths().isEmpty(), !copy.deaths().isEmpty());
     }
 
     /** Returns null if the target takes the message without a loan. */
@@ -32,7 +33,7 @@ record RerouteDemand(NetGrowth growth, int recordBytes, int headerBytes, boolean
             return null;
         } else if (!growth.isMove() || !disk.admitsMove(source, target)) {
             return new Loan(target, Purpose.COPY, recordBytes);
-        } else if (!continues && target.options().deadLetterExchange() != null) {
+        } else if (isDeadLetter && !continues && target.options().deadLetterExchange() != null) {
             return new Loan(target, Purpose.RETRY_HEADER, headerBytes);
         }
         return disk.hasReserve()

@@ -46,6 +46,11 @@ public record DeadLetterWait(Waiter waiter, MessageContainer target, Cause cause
             this.predicate = predicate;
         }
 
+        /** Returns a clause, such as {@code queue 'b' is at its length limit}. */
+        public String describe(MessageContainer target) {
+            return "queue " + nameOf(target) + " " + predicate;
+        }
+
         boolean limitsGrowth() {
             return this != LENGTH_LIMIT && this != ADDRESS_LIMIT;
         }
@@ -114,7 +119,7 @@ public record DeadLetterWait(Waiter waiter, MessageContainer target, Cause cause
 
     /** Returns a clause, such as {@code queue 'b' is at its length limit}. */
     public String describeTarget() {
-        return "queue " + nameOf(target) + " " + cause.predicate;
+        return cause.describe(target);
     }
 
     /** Returns a clause, such as {@code dead letters wait along 'a' -> 'b', which has reached its share of the disk}. */

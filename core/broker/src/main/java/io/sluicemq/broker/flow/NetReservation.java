@@ -2,10 +2,7 @@ package io.sluicemq.broker.flow;
 
 import static java.util.Objects.requireNonNull;
 
-import io.sluicemq.api.consumer.Delivery;
-import io.sluicemq.api.message.DeadLetterEvent;
 import io.sluicemq.base.Loop;
-import io.sluicemq.broker.eventloop.QueueProxy;
 import io.sluicemq.broker.queue.entry.QueueEntry;
 import io.sluicemq.broker.resource.capacity.CapacityAccount;
 import io.sluicemq.broker.resource.capacity.Charges;
@@ -16,17 +13,18 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A request that also removes messages, and therefore reserves only its net growth in each account. The capacity of the
+ * Reserves only the net growth in each account, for a request that also removes messages. The capacity of the
  * removed messages is transferred to the new ones without being released, so no other producer can take it and no
  * account exceeds its limit.
  *
  * <p>A dead letter is the exception, because it keeps its capacity until it reaches its target. The request may
  * overdraw a blocking address by that amount; otherwise it would wait for capacity that only it can free.
  */
-public abstract class NetAdmissionRequest extends AdmissionRequest {
+public final class NetReservation {
 
     /** The change in one account's usage; either amount may be negative. */
     private static final class Change {
@@ -46,36 +44,33 @@ public abstract class NetAdmissionRequest extends AdmissionRequest {
         }
     }
 
+    private final AdmissionRequest request;
+    private final Supplier<List<QueueEntry>> removed;
+    private final Supplier<List<QueueEntry>> deadLettered;
     private final Map<CapacityAccount, Change> changes = new LinkedHashMap<>(0);
     private final List<QueueEntry> transferredEntries = new ArrayList<>();
     private final List<ExchangeUsageCharge> transferredCharges = new ArrayList<>();
 
-    protected NetAdmissionRequest(QueueProxy[] targets, CapacityAccount... exchanges) {
-        super(targets, exchanges);
+    /**
+     * @param removed the unacknowledged entries that the request removes when it is applied
+     * @param deadLettered those that it dead-letters
+     */
+    public NetReservation(AdmissionRequest request, Supplier<List<QueueEntry>> removed,
+            Supplier<List<QueueEntry>> deadLettered) {
+        this.request = request;
+        this.removed = removed;
+        this.deadLettered = deadLettered;
     }
 
-    /** The unacknowledged entries that the request removes when it is applied. */
-    protected abstract List<QueueEntry> removedEntries();
-
-    /** The unacknowledged entries that the request dead-letters when it is applied. */
-    protected abstract List<QueueEntry> deadLetteredEntries();
-
-    /** A message that is dead-lettered frees nothing yet: it counts against its queue until it reaches its target. */
-    protected static boolean freesCapacity(QueueEntry entry, Delivery.Outcome outcome) {
-        return outcome.isFinal()
-                || (outcome == Delivery.Outcome.REJECTED
-                        && !entry.owner().options().deadLetters(DeadLetterEvent.Reason.REJECTED));
-    }
-
-    @Override
-    protected final @Nullable CapacityAccount reserve(Loop here, CapacityAccount.@Nullable Grant pool) {
+    @Nullable
+    CapacityAccount reserve(Loop here, CapacityAccount.@Nullable Grant pool) {
         computeChanges();
         for (Map.Entry<CapacityAccount, Change> each : changes.entrySet()) {
             CapacityAccount account = each.getKey();
             Change change = each.getValue();
             if (change.bytes > 0 || change.messages > 0) {
                 // Blocked producers may be waiting for this consumer, so it must not wait behind them.
-                Set<CapacityAccount> bypassed = change.removes ? Set.of(account) : servedGates();
+                Set<CapacityAccount> bypassed = change.removes ? Set.of(account) : request.servedGates();
                 change.taken = account.take(here, change.neededBytes(), change.neededMessages(), pool, bypassed);
                 if (!change.taken) {
                     release(here, pool);
@@ -91,17 +86,17 @@ public abstract class NetAdmissionRequest extends AdmissionRequest {
         changes.clear();
         transferredEntries.clear();
         transferredCharges.clear();
-        for (CapacityAccount exchange : exchanges()) {
-            if (isChargedTo(exchange)) {
-                add(exchange, exchangeBytes(exchange), exchangeMessages(exchange));
+        for (CapacityAccount exchange : request.exchanges()) {
+            if (request.isChargedTo(exchange)) {
+                add(exchange, request.exchangeBytes(exchange), request.exchangeMessages(exchange));
             }
         }
-        setReserved(new boolean[targets().length]);
-        for (int i = 0; i < reserved().length; i++) {
-            CapacityAccount account = targets()[i].queue().account();
-            reserved()[i] = account.isLimited();
-            if (reserved()[i]) {
-                add(account, bytes(i), messages(i));
+        request.setReserved(new boolean[request.targets().length]);
+        for (int i = 0; i < request.reserved().length; i++) {
+            CapacityAccount account = request.targets()[i].queue().account();
+            request.reserved()[i] = account.isLimited();
+            if (request.reserved()[i]) {
+                add(account, request.bytes(i), request.messages(i));
             }
         }
         if (!changes.isEmpty()) {
@@ -113,7 +108,7 @@ public abstract class NetAdmissionRequest extends AdmissionRequest {
     /** The virtual host's account gets no overdraft, because a dead letter stays in it. */
     private void subtractDeadLetters() {
         Map<ExchangeUsageCharge, Integer> copies = new LinkedHashMap<>();
-        for (QueueEntry entry : deadLetteredEntries()) {
+        for (QueueEntry entry : deadLettered.get()) {
             allowOverdraft(entry.owner().account(), entry.windowBytes());
             if (Charges.find(entry.charge(), ExchangeUsageCharge.class) instanceof ExchangeUsageCharge charge) {
                 copies.merge(charge, 1, Integer::sum);
@@ -142,7 +137,7 @@ public abstract class NetAdmissionRequest extends AdmissionRequest {
 
     private void subtractRemovedEntries() {
         Map<ExchangeUsageCharge, Integer> removedCopies = new LinkedHashMap<>();
-        for (QueueEntry entry : removedEntries()) {
+        for (QueueEntry entry : removed.get()) {
             CapacityAccount account = entry.owner().account();
             if (changes.containsKey(account) || changes.containsKey(account.parent())) {
                 add(account, -entry.windowBytes(), -1);
@@ -171,18 +166,15 @@ public abstract class NetAdmissionRequest extends AdmissionRequest {
         }
     }
 
-    @Override
-    final long neededBytes(CapacityAccount account) {
+    long neededBytes(CapacityAccount account) {
         return requireNonNull(changes.get(account)).neededBytes();
     }
 
-    @Override
-    final long neededMessages(CapacityAccount account) {
+    long neededMessages(CapacityAccount account) {
         return requireNonNull(changes.get(account)).neededMessages();
     }
 
-    @Override
-    public final void release(Loop here, CapacityAccount.@Nullable Grant pool) {
+    void release(Loop here, CapacityAccount.@Nullable Grant pool) {
         changes.forEach((account, change) -> {
             if (change.taken) {
                 change.taken = false;
@@ -195,7 +187,7 @@ public abstract class NetAdmissionRequest extends AdmissionRequest {
      * Takes over the capacity of the removed entries and releases the surplus. Call once the admitted request can no
      * longer fail, before its messages are enqueued and the entries are settled.
      */
-    public final void transferCapacity(Loop here) {
+    public void transferCapacity(Loop here) {
         transferredEntries.forEach(QueueEntry::markCapacityTransferred);
         transferredCharges.forEach(ExchangeUsageCharge::markTransferred);
         changes.forEach((account, change) -> {
