@@ -122,6 +122,9 @@ public enum LogEvent {
     DISK_ALARM_HOLDERS(3003, Level.INFO,
             "Lists the largest queues and transactions when a disk alarm is raised. At most one line per 10 s.",
             "Consume or purge the queues, or end the transactions."),
+    DISK_ALARM_CLEARED(3004, Level.INFO,
+            "The disk alarm (`SMQ3003`) cleared: the journal is not full, and every holder is below its share.",
+            "None."),
     ADDRESS_FULL(3101, Level.INFO,
             "A producer is blocked by a full address or virtual host, or by a slow consumer. At most one line per"
                     + " 30 s per address.",
@@ -220,7 +223,9 @@ public enum LogEvent {
                     + " `storage.disk-free-limit`, or the journal reached `storage.max-size`. At most one line per 10 s.",
             "Free disk space (checked twice per second), drain long queues or raise `storage.max-size`. See"
                     + " [flow control](../guides/flow-control.md)."),
-    JOURNAL_WRITABLE(5102, Level.INFO, "The disk alarm (`SMQ5101`) cleared and producers resumed.", "None."),
+    JOURNAL_WRITABLE(5102, Level.INFO,
+            "The journal is no longer full (`SMQ5101`). Shares of the disk can block producers until `SMQ3004`.",
+            "None."),
     JOURNAL_FAILED(5103, Level.ERROR,
             "A journal write or sync failed, and further writes are rejected. Confirmed messages are on disk.",
             "The broker shuts down automatically. Check the disk and restart."),

@@ -40,6 +40,8 @@ public enum IncidentCause {
     TOO_FEW_CONSUMERS("consumers too slow"),
     /** No consumer is at fault, but a limit or a time to live is too low for the messages that must wait. */
     LOW_LIMIT("low limit"),
+    /** No consumer is at fault, but the queue or its owner is at its share. */
+    DISK_SHARE("disk share reached"),
     UNROUTED("unrouted messages"),
     /** A consumer has stopped acknowledging while the broker blocks a send of its application. */
     BLOCKED_WORKER("blocked worker"),

@@ -117,19 +117,21 @@ public final class LoopStorage {
     }
 
     private void onDiskSharesChanged(boolean anyLimited) {
-        if (anyLimited && !alarms.hasAnyDiskAlarm() && loop.index() == 0) {
-            memory.budget().logDiskHolders();
-        }
         alarms.diskShareAlarm(anyLimited);
+        logDiskAlarm();
         bodies.onDiskSharesChanged();
         journalBackpressure.notifyListeners(); // queues may page out again
     }
 
+    private void logDiskAlarm() {
+        if (loop.index() == 0 && !alarms.isJournalStopped()) {
+            memory.budget().diskAlarmLog().setActive(alarms.hasAnyDiskAlarm());
+        }
+    }
+
     public void onJournalState(JournalState state) {
         alarms.diskAlarm(state.kind() == JournalState.Kind.OPEN ? "" : state.reason(), state.isFinal());
-        if (state.kind() == JournalState.Kind.FULL && loop.index() == 0) {
-            memory.budget().logDiskHolders();
-        }
+        logDiskAlarm();
         bodies.onJournalState(state);
         journalBackpressure.releaseUnjournaled();
         journalBackpressure.notifyListeners(); // an import must fail on a full disk, because it occupies the space

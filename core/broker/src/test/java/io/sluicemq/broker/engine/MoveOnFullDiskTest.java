@@ -4,18 +4,23 @@ import static io.sluicemq.broker.engine.TestBroker.message;
 import static io.sluicemq.broker.engine.TestBroker.persistent;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import ch.qos.logback.classic.Level;
 import io.sluicemq.api.admin.AdminCaller;
 import io.sluicemq.api.admin.MessageAction;
 import io.sluicemq.api.admin.MessageSelection;
 import io.sluicemq.api.auth.UserAccess;
 import io.sluicemq.api.auth.UserPrincipal;
 import io.sluicemq.api.consumer.Delivery;
+import io.sluicemq.api.diagnosis.IncidentCause;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.topology.TopologyOperations.BindingSpec;
 import io.sluicemq.broker.engine.TestBroker.TestClient;
+import io.sluicemq.testkit.LogCapture;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.function.Supplier;
+import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -332,6 +337,36 @@ class MoveOnFullDiskTest {
         worker.<Long>asks(reply -> worker.client.topology().purgeQueue("dead", reply)).result();
         broker.advanceMillis(1000);
         assertThat(producer.recoveredCalls).isEqualTo(producer.lowCalls);
+    }
+
+    @Test
+    void shouldNotCallTheShareOfARetryQueueALowLimit() {
+        worker.declaresDurable("work", Map.of());
+        worker.consumes("work", 10);
+        worker.declaresDurable("retry", to("work", 600_000));
+
+        fill(broker.connect(1), List.of("retry"), true);
+
+        assertThat(broker.verdict().incidentsOf("/", "retry")).extracting(each -> each.cause())
+                .containsExactly(IncidentCause.DISK_SHARE);
+    }
+
+    @Test
+    void shouldLogTheEndOfEachDiskAlarmThatItHasLogged() {
+        worker.declaresDurable("work", Map.of());
+        try (var log = new LogCapture()) {
+            Supplier<String> lines =
+                    () -> log.messages(Level.INFO).stream().filter(each -> each.startsWith("Disk alarm"))
+                            .map(each -> each.split("[ ;]", -1)[2]).collect(Collectors.joining(" "));
+            for (int i = 0; i < 2; i++) {
+                fill(broker.connect(1), List.of("work"), true);
+                assertThat(lines.get()).matches("(raised cleared )*raised");
+
+                worker.<Long>asks(reply -> worker.client.topology().purgeQueue("work", reply)).result();
+                broker.advanceMillis(1000);
+                assertThat(lines.get()).endsWith("raised cleared");
+            }
+        }
     }
 
     @Test

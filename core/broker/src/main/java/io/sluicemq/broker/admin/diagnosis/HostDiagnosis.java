@@ -413,7 +413,8 @@ final class HostDiagnosis {
         boolean harmful = spilled || blocks(queue) || (queue.is(State.SLOW_CONSUMER) && queue.depth() > 0);
         DiagnosisBuilder waiting = closed != null ? closed : whyWaiting(queue, failures, harmful);
         if (waiting == null && (spilled || blocks(queue))) {
-            waiting = lowLimit(queue);
+            waiting =
+                    queue.is(State.AT_DISK_SHARE) && graph.blockOf(queue) == null ? diskShare(queue) : lowLimit(queue);
         }
         if (waiting != null) {
             failures.addSpills(waiting);
@@ -660,6 +661,17 @@ final class HostDiagnosis {
                 .filter(each -> graph.purposeOf(each) == Purpose.DELAY && each.failures().expired() > 0).findFirst()
                 .map(each -> "; messages expire into the queue from " + each.name() + ", which has no consumer either")
                 .orElse("");
+    }
+
+    private DiagnosisBuilder diskShare(QueueFlow queue) {
+        String backlog = switch (graph.purposeOf(queue)) {
+            case DELAY -> "the queue delays its messages";
+            case WORK -> "the consumers keep up";
+            default -> "the queue keeps its messages";
+        };
+        return new DiagnosisBuilder(IncidentCause.DISK_SHARE,
+                backlog + ", and the disk has too little free space for more", List.of(),
+                Remedies.raiseLimit(queue, null));
     }
 
     private DiagnosisBuilder lowLimit(QueueFlow queue) {

@@ -305,7 +305,7 @@ final class Remedies {
     static Remedy raiseLimit(QueueFlow queue, @Nullable Block block) {
         if (block == null && queue.is(State.AT_DISK_SHARE)) {
             return step(Action.ADD_DISK_SPACE, queue, "", 0,
-                    "Add disk space, which raises the share of " + queue.name() + ".");
+                    "Add disk space or drain other queues, which raises the share of " + queue.name() + ".");
         } else if (block != null && block.kind() == CapacityAccount.Kind.VIRTUAL_HOST) {
             return new Remedy(Action.RAISE_LIMIT, block.address(), "virtual-host-limits", 0,
                     "Raise the virtual-host-limits of " + queue.virtualHost() + ".");

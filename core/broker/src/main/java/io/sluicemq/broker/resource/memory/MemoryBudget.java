@@ -65,7 +65,7 @@ public final class MemoryBudget {
     private final ConcurrentCounter partialBodyBytes = new ConcurrentCounter();
     private final ConcurrentCounter chunkIndexBytes = new ConcurrentCounter();
     private final ConcurrentCounter excessBlockedBytes = new ConcurrentCounter();
-    private final LogRateLimiter diskLogLimiter = new LogRateLimiter(TimeUnit.SECONDS.toNanos(LOG_SECONDS));
+    private final DiskAlarmLog diskAlarmLog;
     private final MessageMemoryLimits limits;
     private final long budgetBytes;
     private final Map<Resource, ResourceLedger> ledgers = new EnumMap<>(Resource.class);
@@ -107,6 +107,7 @@ public final class MemoryBudget {
         this.limits = new MessageMemoryLimits(budgetBytes);
         limits.capacities().forEach((resource, bytes) -> ledgers.put(resource, resources.newLedger(resource, bytes)));
         this.home = home;
+        this.diskAlarmLog = new DiskAlarmLog(home, loops);
         this.logTimer = new OneShotTimer(home);
         this.workers = new WorkerReserve(home, budgetBytes / WORKER_RESERVE_DIVISOR);
         resources.register(Resource.WORKER_DISK, () -> workers.usage(Medium.DISK));
@@ -258,15 +259,8 @@ public final class MemoryBudget {
         LargestHolders.collect(home, loops, MemoryHolderTracker::largestInMemory, found -> onReport(found, others));
     }
 
-    /** Logs the largest holders of journal space, subject to the rate limit. Call on the first loop. */
-    public void logDiskHolders() {
-        if (diskLogLimiter.tryAcquire(home.nanoTime()) > 0) {
-            LargestHolders.collect(home, loops, MemoryHolderTracker::largestOnDisk, holders -> {
-                if (!holders.isEmpty()) {
-                    LogEvent.DISK_ALARM_HOLDERS.log(LOG, "Disk alarm raised; largest holders: {}", holders);
-                }
-            });
-        }
+    public DiskAlarmLog diskAlarmLog() {
+        return diskAlarmLog;
     }
 
     private void logIfStillActive() {

@@ -126,6 +126,10 @@ public final class ResourceAlarmMonitor {
         return active;
     }
 
+    public boolean isJournalStopped() {
+        return journalStopped;
+    }
+
     public boolean blocksAllProducers() {
         return memoryExhausted || journalStopped && hasDiskAlarm();
     }
