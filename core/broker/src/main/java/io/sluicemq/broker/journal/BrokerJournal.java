@@ -242,7 +242,7 @@ public final class BrokerJournal implements JournalListener {
         if (message.chunks() instanceof JournalBody body) {
             journal.chunks().addReference(position, body.sequence(), queues);
         }
-        checkEnd(position);
+        checkEnd(position + length); // one record can exceed the step between two samples of the disk
         return position;
     }
 
