@@ -123,9 +123,18 @@ final class DrainSender implements ProducerCredits.Listener {
                 && unsent.poll() instanceof Send next) {
             credit--;
             inFlight++;
+            if (!usesCredit) {
+                connection.write(() -> announce(next.message));
+            }
             connection.write(next.message.bodyBytes(), () -> upload(next));
             next.written.run();
         }
+    }
+
+    /** Like a content header, this lets the broker pause the connection before it reads the body. */
+    private void announce(Message message) {
+        connection.session.producers().inputReport().onBodyAnnounced(message.exchange(), message.routingKey(),
+                message.durable(), message.bodyBytes());
     }
 
     /** Like a protocol, this writes a large body to the journal before it publishes the message. */
