@@ -22,6 +22,9 @@ public final class LivenessPhase {
     /** Ends a livelock, in which the progress grows forever. */
     private static final int MAX_STEPS = 300_000;
 
+    /** On a disk without free space, each retry of a shared job waits for a sample of the disk, which is 100 steps. */
+    private static final int STEPS_PER_JOB = 200;
+
     private final Runnable step;
     private final LongSupplier nanoTime;
 
@@ -39,6 +42,12 @@ public final class LivenessPhase {
      * @throws InvariantViolationError if the progress stops for 8 s, or the work outlasts the limit of steps
      */
     public void await(LongSupplier progress, Supplier<@Nullable String> remaining) {
+        await(0, progress, remaining);
+    }
+
+    /** Runs until no work remains, with a limit of steps that also suffices for a backlog of this many jobs. */
+    public void await(long jobs, LongSupplier progress, Supplier<@Nullable String> remaining) {
+        long maxSteps = Math.max(MAX_STEPS, STEPS_PER_JOB * jobs);
         long last = progress.getAsLong();
         long progressNanos = nanoTime.getAsLong();
         for (int steps = 0; remaining.get() instanceof String work; steps++) {
@@ -47,7 +56,7 @@ public final class LivenessPhase {
                 progressNanos = nanoTime.getAsLong();
             }
             unless(nanoTime.getAsLong() - progressNanos < MAX_STALL_NANOS, "stalled: %s", work);
-            unless(steps < MAX_STEPS, "livelock: %s", work);
+            unless(steps < maxSteps, "livelock: %s", work);
             step.run();
         }
     }

@@ -20,6 +20,7 @@ final class DrainLedger {
     private final Map<Long, Runnable> requests = new HashMap<>();
     private long ids;
     private long progress;
+    private long batchedRetryBytes;
     private boolean crashed;
 
     long nextId() {
@@ -40,6 +41,16 @@ final class DrainLedger {
         if (survivesCrash) {
             durable.add(id);
         }
+    }
+
+    long expectedCopies() {
+        return expected.values().stream().mapToLong(Set::size).sum();
+    }
+
+    /** Adds to the retries of shared jobs in the incomplete batches of all workers, and returns their new size. */
+    long addBatchedRetries(long bytes) {
+        batchedRetryBytes += bytes;
+        return batchedRetryBytes;
     }
 
     int expectedIn(String queue) {
@@ -67,6 +78,7 @@ final class DrainLedger {
 
     void onCrash() {
         crashed = true;
+        batchedRetryBytes = 0;
         expected.values().forEach(each -> each.retainAll(durable));
         requests.clear();
     }

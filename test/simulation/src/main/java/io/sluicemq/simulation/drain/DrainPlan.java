@@ -12,6 +12,8 @@ import org.jspecify.annotations.Nullable;
  */
 record DrainPlan(int brokers, int loops, int memoryBytes, boolean restarts, boolean fansOut, List<Tenant> tenants) {
 
+    static final int LARGEST_STORED_SEND_BYTES = DrainSimulation.JOURNAL_CAPACITY_BYTES / 100;
+
     /** The limit that blocks the outside producers of a tenant. */
     enum Limit {
         /** The shares of the disk. */
@@ -150,7 +152,7 @@ record DrainPlan(int brokers, int loops, int memoryBytes, boolean restarts, bool
 
     /** Returns the most that a worker may send between two acknowledgements, as the reference on flow control states it. */
     int coveredBytes() {
-        return Math.min(DrainSimulation.JOURNAL_CAPACITY_BYTES / 100, memoryBytes / 50);
+        return Math.min(LARGEST_STORED_SEND_BYTES, memoryBytes / 50);
     }
 
     List<Stage> stages() {

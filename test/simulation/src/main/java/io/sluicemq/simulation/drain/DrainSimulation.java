@@ -126,9 +126,9 @@ public final class DrainSimulation extends SimulatedBrokers {
             restart();
         }
         enter(Phase.DRAIN);
-        liveness.await(ledger::progress, this::remainingWork);
+        liveness.await(ledger.expectedCopies(), ledger::progress, this::remainingWork);
         enter(Phase.DRAIN_FORGOTTEN);
-        liveness.await(ledger::progress, this::remainingWork);
+        liveness.await(ledger.expectedCopies(), ledger::progress, this::remainingWork);
         producers.forEach(OutsideProducer::closeSender);
         workers.forEach(DrainWorker::closeSender);
         liveness.awaitEmptyAccounts(engines());
@@ -280,7 +280,7 @@ public final class DrainSimulation extends SimulatedBrokers {
             case SHARED -> sharedConnections.computeIfAbsent(List.of(node.index, identity, flow),
                     _ -> new DrainConnection(node, identity, "shared sender " + workers.size(), flow, false));
         }, stage.exchange(), "");
-        return new DrainWorker(stage, queueOf(stage).orElseThrow(), ledger, consuming, sender, plan.coveredBytes());
+        return new DrainWorker(stage, queueOf(stage).orElseThrow(), ledger, consuming, sender, plan);
     }
 
     private Optional<Queue> queueOf(Stage stage) {

@@ -42,6 +42,7 @@ final class DrainWorker implements ConsumerTarget {
     private final Queue queue;
     private final Style style;
     private final int maxSendBytes;
+    private final boolean retriesSharedJobs;
     private final Deque<Received> inbox = new ArrayDeque<>();
     private final List<Delivery> batch = new ArrayList<>();
     private final List<DrainJob> uncommitted = new ArrayList<>();
@@ -49,11 +50,13 @@ final class DrainWorker implements ConsumerTarget {
     private int running;
     private long jobs;
     private long settled;
+    private long batchedRetryBytes;
     private long receivedBytes;
 
     DrainWorker(Stage stage, Queue queue, DrainLedger ledger, DrainConnection connection,
-            @Nullable DrainSender sender, int coveredBytes) {
-        maxSendBytes = coveredBytes / stage.workers().batch();
+            @Nullable DrainSender sender, DrainPlan plan) {
+        maxSendBytes = plan.coveredBytes() / stage.workers().batch();
+        retriesSharedJobs = plan.fansOut() && stage.deadLetters();
         this.stage = stage;
         this.queue = queue;
         this.ledger = ledger;
@@ -109,7 +112,7 @@ final class DrainWorker implements ConsumerTarget {
         }
         ledger.onProcessed(stage.queue(), received.job);
         running++;
-        Runnable finish = () -> finish(received.delivery);
+        Runnable finish = () -> finish(received);
         if (!(resultOf(received.job) instanceof DrainJob result)) {
             finish.run();
             return;
@@ -176,10 +179,14 @@ final class DrainWorker implements ConsumerTarget {
         });
     }
 
-    private void finish(Delivery delivery) {
+    private void finish(Received received) {
         running--;
-        batch.add(delivery);
-        if (batch.size() >= stage.workers().batch()) {
+        batch.add(received.delivery);
+        // The retry of a shared job is a copy that its worker has sent, and no reserve covers any number of them.
+        int copyBytes = retriesSharedJobs ? received.job.bodyBytes() : 0;
+        batchedRetryBytes += copyBytes;
+        if (ledger.addBatchedRetries(copyBytes) > DrainPlan.LARGEST_STORED_SEND_BYTES
+                || batch.size() >= stage.workers().batch()) {
             acknowledgeBatch();
         }
     }
@@ -187,6 +194,8 @@ final class DrainWorker implements ConsumerTarget {
     private void acknowledgeBatch() {
         List<Delivery> deliveries = List.copyOf(batch);
         batch.clear();
+        ledger.addBatchedRetries(-batchedRetryBytes);
+        batchedRetryBytes = 0;
         if (style == Style.TRANSACTION) {
             running++;
             commit(deliveries, () -> {
