@@ -73,7 +73,7 @@ public record RabbitMqHealthHttpRoutes(BrokerAdmin broker, ServerAdmin server, H
     }
 
     private static RouteBuilder route(String path, String failure) {
-        return HttpRoute.get(path, RouteRole.MONITOR, ShardScope.HOLDER, "503 if " + failure);
+        return HttpRoute.get(path, RouteRole.ANY, ShardScope.HOLDER, "503 if " + failure);
     }
 
     private static HttpRoute respond(RouteBuilder route, Function<ApiRequest, HealthCheckResult> check) {
