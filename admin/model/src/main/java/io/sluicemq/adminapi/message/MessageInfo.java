@@ -29,5 +29,6 @@ public record MessageInfo(
      */
     public record DeadLetterInfo(
             String queue, String reason, long count, String exchange, long time,
-            @JsonProperty("routing-keys") List<String> routingKeys, @Omitted @Nullable String description) {}
+            @JsonProperty("routing-keys") List<String> routingKeys, @Omitted @Nullable String description,
+            @JsonProperty("original-expiration") @Omitted @Nullable String originalExpiration) {}
 }

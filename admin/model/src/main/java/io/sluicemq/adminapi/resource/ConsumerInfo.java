@@ -17,7 +17,7 @@ public record ConsumerInfo(
         String consumerTag, ConsumedQueue queue, ConsumerConnection channelDetails, boolean ackRequired,
         boolean browses, boolean exclusive, long priority, long prefetchCount, String credit,
         long messagesUnacknowledged, long acknowledged, @Nullable Long offset, @Nullable Long offsetLag, boolean slow,
-        @Nullable Long slowMillis, @Omitted @Nullable String shard) implements ShardRow {
+        @Nullable Long slowMillis, boolean active, @Omitted @Nullable String shard) implements ShardRow {
 
     public record ConsumedQueue(String name, String vhost) {}
 
@@ -30,6 +30,6 @@ public record ConsumerInfo(
                 view.browseOnly(), view.exclusive(), view.priority(), view.prefetch(), view.credit(),
                 view.unsettledMessages(), view.settledMessages(), stream == null ? null : stream.offset(),
                 stream == null ? null : stream.lag(), view.slowMillis() >= 0, RecordJson.quantity(view.slowMillis()),
-                null);
+                view.active(), null);
     }
 }

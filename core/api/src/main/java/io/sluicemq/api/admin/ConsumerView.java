@@ -12,6 +12,7 @@ import org.jspecify.annotations.Nullable;
  * @param stream null unless the consumer reads a stream
  * @param settledMessages the total since the consumer was created
  * @param slowMillis the time since it became slow; negative if it is not slow or no rule applies
+ * @param active false while it waits behind a single active consumer
  */
 public record ConsumerView(
         String virtualHost,
@@ -30,4 +31,5 @@ public record ConsumerView(
         StreamView.@Nullable Position stream,
         long unsettledMessages,
         long settledMessages,
-        long slowMillis) {}
+        long slowMillis,
+        boolean active) {}

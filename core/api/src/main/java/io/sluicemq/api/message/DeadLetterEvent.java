@@ -1,6 +1,8 @@
 package io.sluicemq.api.message;
 
 import java.util.Arrays;
+import java.util.Collections;
+import java.util.Comparator;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
@@ -122,5 +124,10 @@ public record DeadLetterEvent(
         public static @Nullable Reason fromLabel(@Nullable Object label) {
             return Arrays.stream(values()).filter(each -> each.label.equals(label)).findFirst().orElse(null);
         }
+    }
+
+    /** Returns the event that happened first, from a list that is not empty and starts with the latest. */
+    public static DeadLetterEvent earliest(List<DeadLetterEvent> events) {
+        return Collections.min(events.reversed(), Comparator.comparingLong(DeadLetterEvent::firstTimeMillis));
     }
 }

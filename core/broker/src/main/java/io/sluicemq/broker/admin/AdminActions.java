@@ -21,9 +21,11 @@ import io.sluicemq.base.Loop;
 import io.sluicemq.broker.eventloop.RoutingResult;
 import io.sluicemq.broker.session.ServerSession;
 import java.util.List;
+import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -174,11 +176,17 @@ public record AdminActions(Broker engine, List<? extends Loop> loops, AdminMessa
         reached[0] = result.queueCount();
         if (result instanceof PublishRefusal refusal) {
             action.failed(refusal == PublishRefusal.NO_ACCESS
-                    ? requireNonNull(action.session().producers()
-                            .checkPublishAccess(publication.exchange(), publication.routingKey()))
+                    ? accessError(action.session(), message)
                     : publishError(publication.exchange(), virtualHost, refusal));
         }
         stored.seal();
+    }
+
+    private static BrokerError accessError(ServerSession session, Message message) {
+        return Stream.of(List.of(message.routingKey()), message.extraKeys(), message.hiddenKeys()).flatMap(List::stream)
+                .map(key -> session.producers().checkPublishAccess(message.exchange(), key)).filter(Objects::nonNull)
+                .findFirst().orElseGet(() -> new BrokerError.AccessRefused(session.user(), BrokerError.Kind.EXCHANGE,
+                        message.exchange(), session.virtualHost(), ""));
     }
 
     private static BrokerError publishError(String exchange, String virtualHost, PublishRefusal refusal) {

@@ -95,8 +95,7 @@ final class AdminViewMapper {
                 userIdOf(consumer.client()), spec.tag(), spec.settled(),
                 spec.browseOnly(), spec.exclusive(), spec.priority(), spec.prefetch(),
                 spec.credit().name().toLowerCase(Locale.ROOT), sample.stream(), sample.unsettledMessages(),
-                sample.settledMessages(),
-                sample.slowMillis());
+                sample.settledMessages(), sample.slowMillis(), sample.active());
     }
 
     static AddressView.@Nullable SlowConsumerRule rule(@Nullable SlowConsumerSettings rule) {

@@ -110,8 +110,8 @@ final class GetOperation {
             case REJECT -> Delivery.Outcome.REJECTED;
         };
         Completion settled = Completion.of(action.loop(), rejection -> action.complete(rejection, List.copyOf(views)));
-        // Reverse order saves the queue a search for each requeue position.
-        for (Delivery each : taken.reversed()) {
+        // Reverse order saves the queue a search for each requeue position. Dead letters must keep their order.
+        for (Delivery each : mode == GetMode.REQUEUE ? taken.reversed() : taken) {
             settled.addPending();
             each.settle(outcome, settled);
         }

@@ -28,7 +28,7 @@ public final class QueueGauges implements MessageContainer.Usage {
      */
     public record ConsumerSample(
             Object identity, String connection, String client, String tag, int unsettledMessages, long settledMessages,
-            StreamView.@Nullable Position stream, @Nullable ConsumerLag lag, long slowMillis) {}
+            StreamView.@Nullable Position stream, @Nullable ConsumerLag lag, long slowMillis, boolean active) {}
 
     private final QueueCoordinator queue;
     private int ageSamples;
@@ -173,7 +173,7 @@ public final class QueueGauges implements MessageContainer.Usage {
                 consumer.unsettled(), consumer.settledMessages(),
                 queue.store().positionOf(consumer),
                 queue.slowConsumers().currentLag(consumer),
-                queue.slowConsumers().slowMillis(consumer));
+                queue.slowConsumers().slowMillis(consumer), queue.consumers().isEligible(consumer));
     }
 
     /** See {@link QueueStore#offsets}. */

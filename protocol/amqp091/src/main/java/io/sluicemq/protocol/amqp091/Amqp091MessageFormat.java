@@ -81,11 +81,20 @@ public final class Amqp091MessageFormat extends JmsMessageFormat<BasicProperties
         PortableToAmqp091Converter.Content content = PortableToAmqp091Converter.of(
                 portable, publication.durable(),
                 publication.ttlMillis() == null ? null : Long.toString(publication.ttlMillis()));
-        return new Message(
-                INSTANCE, publication.exchange(), publication.routingKey(), List.of(), content.properties().bytes(),
+        Message message = new Message(
+                INSTANCE, publication.exchange(), publication.routingKey(), routingKeys(publication, "CC"),
+                content.properties().bytes(),
                 publication.body(), publication.durable(),
                 publication.priority() == null ? 0 : publication.priority(),
                 publication.ttlMillis() == null ? Message.NO_TTL : publication.ttlMillis(), null);
+        return message.hiddenKeys(routingKeys(publication, "BCC"));
+    }
+
+    /** A value that is not a list has no keys, because a JMS property can have the same name. */
+    private static List<String> routingKeys(AdminPublishRequest publication, String header) {
+        return publication.headers().get(header) instanceof List<?> keys
+                ? keys.stream().map(String::valueOf).toList()
+                : List.of();
     }
 
     @Override

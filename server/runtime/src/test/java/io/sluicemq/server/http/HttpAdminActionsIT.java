@@ -228,9 +228,70 @@ class HttpAdminActionsIT {
         assertThat(message.path("redelivered").asBoolean()).isTrue();
         assertThat(message.path("routing_key").asString()).isEqualTo("q");
         assertThat(message.path("properties").path("headers").path("l").toString()).isEqualTo("[1,2]");
+        assertThat(message.path("properties").path("expiration").asString()).isEqualTo("600000");
         assertThat(message.path("properties").path("app_id").asString()).isEqualTo("shop");
         assertThat(message.path("properties").path("timestamp").asLong()).isEqualTo(1_700_000_000L);
         assertThat(channel.messageCount("q")).isZero();
+    }
+
+    @Test
+    void shouldShowTheHeadersThatOtherProtocolsTreatAsAnnotations() throws Exception {
+        channel.queueDeclare("q", true, false, false, null);
+        http.post("/api/exchanges/%2F/amq.default/publish",
+                """
+                {"routing_key":"q","payload":"","properties":{"app_id":"a","headers":{"x-request-id":"r","CC":["c"]}}}""");
+
+        assertThat(http.post("/api/queues/%2F/q/get", "{}").json().at("/0/properties/headers"))
+                .hasToString("{\"x-request-id\":\"r\",\"CC\":[\"c\"]}");
+    }
+
+    @Test
+    void shouldRouteAPublishByItsCcAndBccHeaders() throws Exception {
+        channel.queueDeclare("copy", true, false, false, null);
+        channel.queueDeclare("blind", true, false, false, null);
+        String path = "/api/exchanges/%2F/amq.default/publish";
+        String request = """
+                {"routing_key":"none","payload":"m","properties":{"headers":{"CC":["copy"],"BCC":[%s]}}}""";
+
+        assertThat(http.post(path, request.formatted("1")).status()).isEqualTo(400);
+        assertThat(http.post(path, request.formatted("\"blind\"")).json().path("queues").asInt()).isEqualTo(2);
+        assertThat(channel.basicGet("blind", true).getProps().getHeaders()).containsOnlyKeys("CC");
+        assertThat(http.get("/api/exchanges/%2F/amq.default/bindings/source").json().findValuesAsString("destination"))
+                .contains("copy", "blind");
+    }
+
+    @Test
+    void shouldDeadLetterRejectedMessagesInTheirOrder() throws Exception {
+        channel.queueDeclare("letters", true, false, false, null);
+        channel.queueDeclare("work", true, false, false,
+                Map.of("x-dead-letter-exchange", "", "x-dead-letter-routing-key", "letters"));
+        publish("work", "one", "two", "three");
+
+        http.post("/api/queues/%2F/work/get", "{\"count\":3,\"ackmode\":\"reject_requeue_false\"}");
+
+        await().until(() -> channel.messageCount("letters") == 3);
+        assertThat(bodiesIn("letters")).isEqualTo("one two three");
+    }
+
+    @Test
+    void shouldNotMistakeTruncatedBytesForASplitCharacter() throws Exception {
+        channel.queueDeclare("q", true, false, false, null);
+        channel.basicPublish("", "q", null, new byte[] {-1, 0, 1, 2});
+        publish("q", "ab€");
+
+        assertThat(http.post("/api/queues/%2F/q/get", "{\"count\":2,\"truncate\":3}").json()
+                .findValuesAsString("payload")).containsExactly("/wAB", "ab");
+    }
+
+    @Test
+    void shouldShowWhichConsumerIsActive() throws Exception {
+        channel.queueDeclare("q", true, false, false, Map.of("x-single-active-consumer", true));
+        channel.basicConsume("q", false, "first", (_, _) -> {}, _ -> {});
+        channel.basicConsume("q", false, "second", (_, _) -> {}, _ -> {});
+
+        assertThat(http.get("/api/queues/%2F/q").json().path("consumer_details").valueStream()
+                .map(each -> each.path("consumer_tag").asString() + " " + each.path("active")))
+                .containsExactlyInAnyOrder("first true", "second false");
     }
 
     @Test
@@ -342,6 +403,9 @@ class HttpAdminActionsIT {
         JsonNode shown = http.post("/api/queues/%2F/letters/browse", "{\"count\":3}").json().get(1);
         assertThat(shown.path("properties").path("headers").path("x-death").get(0).path("queue").asString())
                 .isEqualTo("work");
+
+        assertThat(shown.at("/properties/headers/x-first-death-reason").asString()).isEqualTo("rejected");
+        assertThat(shown.at("/properties/headers/x-last-death-queue").asString()).isEqualTo("work");
 
         JsonNode moved = http.post("/api/queues/%2F/letters/retry", "{}").json();
 

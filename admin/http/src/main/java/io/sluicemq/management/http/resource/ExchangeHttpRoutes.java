@@ -117,6 +117,11 @@ public record ExchangeHttpRoutes(BrokerAdmin broker, ProvisioningAdmin provision
 
     private List<BindingInfo> bindingsFrom(ApiRequest call) {
         ExchangeView found = find(call);
+        if (found.spec().name().isEmpty()) {
+            return BindingHttpRoutes.infos(found.virtualHost(), broker.queues(found.virtualHost()).stream()
+                    .filter(queue -> !queue.isInternal())
+                    .map(queue -> BindingHttpRoutes.ofDefaultExchange(queue.name())).toList());
+        }
         return BindingHttpRoutes.infos(found.virtualHost(), broker.bindings(found.virtualHost()).stream()
                 .filter(binding -> binding.source().equals(found.spec().name()))
                 .toList());

@@ -16,13 +16,15 @@ import io.sluicemq.api.message.PortableMessage;
 import io.sluicemq.api.message.PortableMessage.Body;
 import io.sluicemq.api.message.PortableMessage.Property;
 import io.sluicemq.api.value.Binary;
-import io.sluicemq.base.Utf8Decoder;
 import io.sluicemq.management.http.route.ApiRequest;
+import java.nio.ByteBuffer;
+import java.nio.CharBuffer;
 import java.nio.charset.StandardCharsets;
 import java.time.Instant;
 import java.util.Arrays;
 import java.util.Base64;
 import java.util.EnumMap;
+import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import org.jspecify.annotations.Nullable;
@@ -93,13 +95,11 @@ final class MessageJsonCodec {
 
     /** Returns null if the bytes are not valid UTF-8. */
     private static @Nullable String text(byte[] bytes, boolean truncated) {
-        // Truncation may have split the last character, which has at most four bytes.
-        for (int trim = 0; trim < (truncated ? Math.min(4, bytes.length + 1) : 1); trim++) {
-            if (Utf8Decoder.decode(bytes, 0, bytes.length - trim) instanceof String text) {
-                return text;
-            }
-        }
-        return null;
+        // If truncation has split the last character, the decoder leaves its bytes unread.
+        CharBuffer text = CharBuffer.allocate(bytes.length);
+        return StandardCharsets.UTF_8.newDecoder().decode(ByteBuffer.wrap(bytes), text, !truncated).isError()
+                ? null
+                : text.flip().toString();
     }
 
     private static ObjectNode properties(Message stored, PortableMessage message) {
@@ -122,17 +122,36 @@ final class MessageJsonCodec {
         if (appId != null) {
             json.set("app_id", ApiJson.value(appId));
         }
-        ObjectNode headers = ApiJson.map(message.headers());
-        if (!stored.deaths().isEmpty()) {
-            headers.set("x-death", RecordJson.tree(stored.deaths().stream().map(MessageJsonCodec::death).toList()));
+        if (stored.ttlMillis() != Message.NO_TTL) {
+            json.put("expiration", Long.toString(stored.ttlMillis()));
         }
-        json.set("headers", headers);
-        return json;
+        return json.set("headers", headers(message));
+    }
+
+    /** Returns the headers under their names in AMQP 0-9-1, where annotations and dead-letter events are headers too. */
+    private static ObjectNode headers(PortableMessage message) {
+        ObjectNode headers = ApiJson.map(message.headersWithAnnotations());
+        headers.remove(PortableMessage.APP_ID);
+        if (message.annotations().get(PortableMessage.CC) instanceof List<?> && !headers.has("CC")) {
+            headers.set("CC", headers.remove(PortableMessage.CC));
+        }
+        List<DeadLetterEvent> deaths = message.deaths();
+        if (!deaths.isEmpty()) {
+            headers.set("x-death", RecordJson.tree(deaths.stream().map(MessageJsonCodec::death).toList()));
+            putDeath(headers, "x-first-death-", DeadLetterEvent.earliest(deaths));
+            putDeath(headers, "x-last-death-", deaths.getFirst());
+        }
+        return headers;
+    }
+
+    private static void putDeath(ObjectNode headers, String prefix, DeadLetterEvent death) {
+        headers.put(prefix + "exchange", death.exchange()).put(prefix + "queue", death.queue())
+                .put(prefix + "reason", death.reason().label());
     }
 
     private static MessageInfo.DeadLetterInfo death(DeadLetterEvent death) {
         return new MessageInfo.DeadLetterInfo(death.queue(), death.reason().label(), death.count(), death.exchange(),
-                death.firstTimeMillis() / 1000, death.routingKeys(), death.description());
+                death.firstTimeMillis() / 1000, death.routingKeys(), death.description(), death.originalExpiration());
     }
 
     // ---- decoding
@@ -164,9 +183,23 @@ final class MessageJsonCodec {
             }
             properties.put(Property.USER_ID, new Binary(user.getBytes(StandardCharsets.UTF_8)));
         }
+        Map<String, @Nullable Object> headers = ApiJson.plainMap(given.headers());
+        checkRoutingKeys("CC", headers);
+        checkRoutingKeys("BCC", headers);
         return new AdminPublishRequest(exchange, key, Objects.equals(given.deliveryMode(), 2), given.priority(),
                 given.expiration(), given.appId() instanceof String id ? ApiRequest.checkLength("app_id", id) : null,
-                properties, ApiJson.plainMap(given.headers()), payload);
+                properties, headers, payload);
+    }
+
+    private static void checkRoutingKeys(String header, Map<String, @Nullable Object> headers) {
+        if (headers.get(header) instanceof List<?> keys) {
+            for (Object key : keys) {
+                if (!(key instanceof String text)) {
+                    throw ApiException.badRequest("the header " + header + " is not a list of strings");
+                }
+                ApiRequest.checkLength("a key in the header " + header, text);
+            }
+        }
     }
 
     private static void put(Map<Property, Object> properties, Property property, String name, @Nullable String value) {

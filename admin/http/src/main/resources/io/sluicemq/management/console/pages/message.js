@@ -42,7 +42,7 @@ export function messageDetails(/** @type {MessageInfo} */ message) {
                 + (message.body_type === 'object' ? '. A Java object is never deserialized.' : '')),
             h('pre', {tabindex: '0', role: 'region', 'aria-label': 'Body'}, body(message))),
         detailList([
-            ['Headers', argumentsOf(headers)],
+            ['Headers', argumentsOf(Object.fromEntries(Object.entries(headers).filter(([name]) => !/^x-(first|last)-death-/.test(name))))],
             Array.isArray(deaths) && ['Dead-lettered', h('ul', {class: 'plain-list'}, deaths.map(each => h('li', null,
                 each?.reason + ' in ' + each?.queue + ', ' + f.plural(each?.count, 'time') + (each?.description ? ': ' + each.description : ''))))],
             message.jms_message_id && ['JMSMessageID', h('code', null, message.jms_message_id)],

@@ -68,15 +68,12 @@ final class DeadLetterAnnotations {
     /** Writes a non-empty list of events into an open map; returns the number of keys plus values written. */
     static int write(Amqp10ValueWriter out, List<DeadLetterEvent> deaths) {
         DeadLetterEvent last = deaths.getFirst();
-        DeadLetterEvent first = deaths.getLast();
+        DeadLetterEvent first = DeadLetterEvent.earliest(deaths);
         out.symbol("x-opt-deaths");
         int array = out.open(Amqp10TypeCode.ARRAY_32);
         out.octet(Amqp10TypeCode.MAP_32);
         for (DeadLetterEvent death : deaths) {
             write(out, death);
-            if (death.firstTimeMillis() < first.firstTimeMillis()) {
-                first = death;
-            }
         }
         out.close(array, deaths.size());
         out.symbol("x-first-death-queue").string(first.queue());

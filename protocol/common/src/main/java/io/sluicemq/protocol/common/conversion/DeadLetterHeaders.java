@@ -70,12 +70,9 @@ public final class DeadLetterHeaders {
             return;
         }
         List<Map<String, Object>> tables = new ArrayList<>(deaths.size());
-        DeadLetterEvent first = deaths.getLast();
+        DeadLetterEvent first = DeadLetterEvent.earliest(deaths);
         for (DeadLetterEvent death : deaths) {
             tables.add(table(death));
-            if (death.firstTimeMillis() < first.firstTimeMillis()) {
-                first = death;
-            }
         }
         DeadLetterEvent last = deaths.getFirst();
         headers.accept(X_DEATH, tables);
