@@ -426,7 +426,7 @@ sealed class ConsumerLink extends TerminusLink implements ConsumerTarget, Output
 
     @Override
     public @Nullable DeliveryConstraint constraint() {
-        return maxMessageBytes > 0 ? new MessageSizeConstraint(maxMessageBytes) : null;
+        return maxMessageBytes > 0 ? new MessageSizeConstraint(maxMessageBytes, connection().isRabbitMqClient()) : null;
     }
 
     @Override
@@ -470,7 +470,7 @@ sealed class ConsumerLink extends TerminusLink implements ConsumerTarget, Output
     }
 
     void encode(Delivery delivery, Amqp10MessageEncoder encoder) {
-        encoder.prepare(delivery, connection().loop().currentTimeMillis());
+        encoder.prepare(delivery, connection().loop().currentTimeMillis(), connection().isRabbitMqClient());
     }
 
     /** Called after the last frame of a delivery. */

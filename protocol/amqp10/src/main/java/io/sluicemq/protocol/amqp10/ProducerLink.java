@@ -562,10 +562,13 @@ sealed class ProducerLink extends TerminusLink permits PeerProducerLink {
     /** RabbitMQ's clients expect the link to end. A JMS producer outlives its destination. */
     private void rejectForDeletion(
             @Nullable IncomingDelivery received, @Nullable Transaction transaction, PublishDestination to) {
-        String description = describe(to) + " no longer exists";
+        boolean queue = to.exchange().isEmpty();
+        String description = new BrokerError.NotFound(queue ? BrokerError.Kind.QUEUE : BrokerError.Kind.EXCHANGE,
+                queue ? String.valueOf(to.routingKey()) : to.exchange(), connection().session().virtualHost())
+                .description();
         reject(received, transaction, AmqpError.NOT_FOUND, description);
         if (node instanceof ResolvedTarget.Fixed && connection().isRabbitMqClient()) {
-            Symbol condition = to.exchange().isEmpty() ? AmqpError.RESOURCE_DELETED : AmqpError.NOT_FOUND;
+            Symbol condition = queue ? AmqpError.RESOURCE_DELETED : AmqpError.NOT_FOUND;
             connection().loop().execute(() -> detach(new ErrorCondition(condition, description)));
         }
     }

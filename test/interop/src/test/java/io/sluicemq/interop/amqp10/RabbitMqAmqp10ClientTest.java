@@ -8,16 +8,21 @@ import com.rabbitmq.client.amqp.AmqpException;
 import com.rabbitmq.client.amqp.Connection;
 import com.rabbitmq.client.amqp.Environment;
 import com.rabbitmq.client.amqp.Management;
+import com.rabbitmq.client.amqp.Message;
 import com.rabbitmq.client.amqp.Publisher;
+import com.rabbitmq.client.amqp.Resource;
 import com.rabbitmq.client.amqp.impl.AmqpEnvironmentBuilder;
 import io.sluicemq.interop.lab.InteropExtension;
 import io.sluicemq.interop.lab.InteropFixture;
+import io.sluicemq.testkit.TcpProxy;
 import io.sluicemq.testkit.TestDeadline;
 import java.time.Duration;
+import java.util.HashMap;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.concurrent.atomic.AtomicInteger;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -77,6 +82,22 @@ class RabbitMqAmqp10ClientTest {
     }
 
     @Test
+    void shouldAnnotateADeliveryWithItsActualRoute() throws Exception {
+        String queue = management.queue().exclusive(true).declare().name();
+        management.binding().sourceExchange("amq.direct").destinationQueue(queue).key(queue + ODD).bind();
+        CompletableFuture<Message> received = new CompletableFuture<>();
+        connection.consumerBuilder().queue(queue).messageHandler((_, message) -> received.complete(message)).build();
+        Publisher publisher = connection.publisherBuilder().exchange("amq.direct").key(queue + ODD).build();
+
+        publisher.publish(publisher.message(new byte[1]).annotation("x-routing-key", "old").annotation("x-own", 1),
+                _ -> {});
+
+        Map<String, Object> annotations = new HashMap<>();
+        received.get(TestDeadline.SECONDS, TimeUnit.SECONDS).forEachAnnotation(annotations::put);
+        assertThat(annotations).isEqualTo(Map.of("x-exchange", "amq.direct", "x-routing-key", queue + ODD, "x-own", 1));
+    }
+
+    @Test
     void shouldRemoveOnlyTheBindingWithTheGivenArguments(InteropFixture lab) throws Exception {
         String exchange = lab.deleteExchangeAfterTest(lab.name("source"));
         management.exchange(exchange).declare();
@@ -121,6 +142,57 @@ class RabbitMqAmqp10ClientTest {
     }
 
     @Test
+    void shouldRecoverAnExclusiveQueueThatTheOldConnectionStillHolds(InteropFixture lab) throws Exception {
+        TcpProxy proxy = lab.closing(TcpProxy.to(lab.broker().host(), lab.broker().port()));
+        CompletableFuture<Runnable> closeOldConnection = new CompletableFuture<>();
+        CompletableFuture<Boolean> recovered = new CompletableFuture<>();
+        Connection recovering = lab.closing(new AmqpEnvironmentBuilder().build()).connectionBuilder()
+                .uri("amqp://guest:guest@127.0.0.1:" + proxy.port() + "/%2f").listeners(change -> {
+                    if (change.previousState() == Resource.State.RECOVERING) {
+                        recovered.complete(change.currentState() == Resource.State.OPEN);
+                    }
+                }).recovery().backOffDelayPolicy(attempt -> {
+                    if (attempt > 0) { // the broker has refused the first declaration
+                        closeOldConnection.thenAccept(Runnable::run);
+                    }
+                    return Duration.ofMillis(10);
+                }).connectionBuilder().build();
+        String queue = recovering.management().queue(lab.name("held")).exclusive(true).declare().name();
+        CompletableFuture<byte[]> received = new CompletableFuture<>();
+        recovering.consumerBuilder().queue(queue).messageHandler((_, message) -> received.complete(message.body()))
+                .build();
+
+        closeOldConnection.complete(proxy.disconnectClients());
+
+        assertThat(recovered.get(TestDeadline.SECONDS, TimeUnit.SECONDS)).isTrue();
+        lab.send(queue, "after");
+        assertThat(received.get(TestDeadline.SECONDS, TimeUnit.SECONDS)).isEqualTo(InteropFixture.bytes("after"));
+    }
+
+    /** Spring calls {@code requeue()} when a listener throws, which is {@code released} (part 3, §3.4.4). */
+    @Test
+    void shouldCountOnlyAFailedDeliveryTowardsTheLimit(InteropFixture lab) throws Exception {
+        String dead = lab.queue();
+        String queue = lab.deleteAfterTest(lab.name("limited"));
+        management.queue(queue).deadLetterExchange("").deadLetterRoutingKey(dead).quorum().deliveryLimit(3).queue()
+                .declare();
+        lab.send(queue, "m");
+        AtomicInteger deliveries = new AtomicInteger();
+
+        try (var _ = connection.consumerBuilder().queue(queue).messageHandler((context, _) -> {
+            if (deliveries.incrementAndGet() <= 10) {
+                context.requeue();
+            } else {
+                context.requeue(Map.of(), true);
+            }
+        }).build()) {
+            InteropFixture.until("the message is dead-lettered", () -> lab.depth(dead) == 1);
+        }
+
+        assertThat(deliveries).hasValue(10 + 4);
+    }
+
+    @Test
     void shouldReportErrorsWithRabbitMqStatusCodes(InteropFixture lab) {
         String queue = lab.deleteAfterTest(lab.name("queue"));
         assertThatThrownBy(() -> management.queueInfo(queue))
@@ -150,6 +222,7 @@ class RabbitMqAmqp10ClientTest {
         management.queueDelete(queue);
         await().untilAsserted(
                 () -> assertThatThrownBy(() -> publisher.publish(publisher.message(new byte[1]), _ -> {}))
-                        .isInstanceOf(AmqpException.AmqpEntityDoesNotExistException.class));
+                        .isInstanceOf(AmqpException.AmqpEntityDoesNotExistException.class)
+                        .hasMessageContaining("no queue '" + queue + "' in vhost '/'"));
     }
 }

@@ -29,6 +29,8 @@ public final class Amqp10MessageEncoder {
     static final int STREAM_OFFSET_BYTES = 40;
 
     private static final byte[] STREAM_OFFSET = Amqp10MessageParser.ascii(ConsumerSpec.STREAM_OFFSET);
+    private static final byte[] EXCHANGE = Amqp10MessageParser.ascii("x-exchange");
+    private static final byte[] ROUTING_KEY = Amqp10MessageParser.ascii("x-routing-key");
     private static final long MAX_TTL = 0xFFFF_FFFFL;
     private static final byte[] NO_BYTES = {};
     private static final KeyFilter NOT_DEATHS = (head, key) -> !DeadLetterAnnotations.isDeathKey(head, key);
@@ -49,6 +51,15 @@ public final class Amqp10MessageEncoder {
 
     /** Resets this encoder to the given delivery. {@code nowMillis} is the current time in epoch milliseconds. */
     public Amqp10MessageEncoder prepare(Delivery delivery, long nowMillis) {
+        return prepare(delivery, nowMillis, false);
+    }
+
+    /**
+     * Like {@link #prepare(Delivery, long)}.
+     *
+     * @param withRoute whether to add {@code x-exchange} and {@code x-routing-key}, which a converted message always has
+     */
+    public Amqp10MessageEncoder prepare(Delivery delivery, long nowMillis, boolean withRoute) {
         Message message = delivery.message();
         clear();
         if (message.format() == Amqp10MessageFormat.INSTANCE) {
@@ -56,26 +67,48 @@ public final class Amqp10MessageEncoder {
         } else {
             otherFormat(delivery, message, nowMillis);
         }
-        if (delivery.streamOffset() != Delivery.NO_OFFSET) {
-            rewriteHead((sections, out) -> addStreamOffset(sections, delivery.streamOffset(), out));
+        boolean addsRoute = withRoute && message.format() == Amqp10MessageFormat.INSTANCE;
+        if (addsRoute || delivery.streamOffset() != Delivery.NO_OFFSET) {
+            rewriteHead((sections, out) -> annotate(sections, delivery, addsRoute, out));
         }
         return this;
     }
 
-    /** Replaces an offset that the sender has copied from another stream. */
-    private static void addStreamOffset(byte[] sections, long offset, Amqp10ValueWriter out) {
+    /** Replaces an offset or a route that the sender has copied from another delivery. */
+    private static void annotate(byte[] sections, Delivery delivery, boolean route, Amqp10ValueWriter out) {
+        boolean offset = delivery.streamOffset() != Delivery.NO_OFFSET;
         int annotations = ForeignMessageCodec.skip(sections, 0, MessageSectionCode.HEADER);
         int rest = ForeignMessageCodec.skip(sections, annotations, MessageSectionCode.MESSAGE_ANNOTATIONS);
         int map = out.copy(sections, 0, annotations).section(MessageSectionCode.MESSAGE_ANNOTATIONS)
                 .open(Amqp10TypeCode.MAP_32);
-        int kept = rest == annotations
+        int items = rest == annotations
                 ? 0
                 : copyEntries(sections, EncodedValueReader.end(sections, annotations + 1),
                         (bytes, key) -> !Amqp10TypeCode.isText(EncodedValueReader.code(bytes, key))
-                                || !EncodedValueReader.isText(bytes, key, STREAM_OFFSET),
+                                || !(EncodedValueReader.isText(bytes, key, STREAM_OFFSET)
+                                        ? offset
+                                        : route && isRouteKey(bytes, key)),
                         out);
-        out.symbol(ConsumerSpec.STREAM_OFFSET).value(offset).close(map, kept + 2);
+        if (offset) {
+            out.symbol(ConsumerSpec.STREAM_OFFSET).value(delivery.streamOffset());
+            items += 2;
+        }
+        if (route) {
+            out.symbol("x-exchange").string(delivery.message().exchange());
+            out.symbol("x-routing-key").string(delivery.message().routingKey());
+            items += 4;
+        }
+        out.close(map, items);
         out.copy(sections, rest, sections.length);
+    }
+
+    private static boolean isRouteKey(byte[] bytes, int key) {
+        return EncodedValueReader.isText(bytes, key, EXCHANGE) || EncodedValueReader.isText(bytes, key, ROUTING_KEY);
+    }
+
+    /** Returns an upper bound for the growth by the route. A character has at most three bytes in UTF-8. */
+    static long routeBytes(Message message) {
+        return 40 + 3L * (message.exchange().length() + message.routingKey().length());
     }
 
     /** Returns the array that holds most of the output: part of the message, or a copy made by its conversion. */

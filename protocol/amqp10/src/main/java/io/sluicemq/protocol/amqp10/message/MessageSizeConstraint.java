@@ -6,7 +6,7 @@ import io.sluicemq.api.message.Message;
 import io.sluicemq.protocol.common.consumer.LargeMessageConverter;
 
 /** A receiver's max-message-size (§2.7.3), which applies to the message as it is encoded for that receiver. */
-public record MessageSizeConstraint(long maxBytes) implements DeliveryConstraint {
+public record MessageSizeConstraint(long maxBytes, boolean withRoute) implements DeliveryConstraint {
 
     @Override
     public long cost(Message message) {
@@ -14,7 +14,7 @@ public record MessageSizeConstraint(long maxBytes) implements DeliveryConstraint
             return message.memoryBytes();
         }
         long header = (long) Amqp10MessageEncoder.HEADER_BYTES + Amqp10MessageEncoder.STREAM_OFFSET_BYTES
-                + message.headerBytes();
+                + message.headerBytes() + (withRoute ? Amqp10MessageEncoder.routeBytes(message) : 0);
         return header + message.bodyBytes() <= maxBytes && message.deaths().isEmpty() ? 0 : header;
     }
 
@@ -24,7 +24,7 @@ public record MessageSizeConstraint(long maxBytes) implements DeliveryConstraint
             return delivery.message().sizeBytes() <= maxBytes; // an estimate, because it is converted after dispatch
         }
         // At the expiry time the ttl field is never omitted, so no other time gives a longer encoding.
-        return new Amqp10MessageEncoder().prepare(delivery, delivery.expiresAtMillis()).length() <= maxBytes;
+        return new Amqp10MessageEncoder().prepare(delivery, delivery.expiresAtMillis(), withRoute).length() <= maxBytes;
     }
 
     @Override
