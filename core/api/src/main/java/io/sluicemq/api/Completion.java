@@ -17,7 +17,7 @@ public abstract class Completion implements Runnable {
     private final Loop loop;
     private int outstanding = 1;
     private @Nullable BrokerError firstError;
-    private @Nullable ConfirmMetrics confirmMetrics;
+    private ConfirmMetrics.@Nullable Scope confirmMetrics;
 
     protected Completion(Loop loop) {
         this.loop = loop;
@@ -38,10 +38,10 @@ public abstract class Completion implements Runnable {
     }
 
     /** Counts this completion in the owning loop's metrics, only once. Call on that loop, before it completes. */
-    public final void trackWith(ConfirmMetrics metrics) {
+    public final void trackWith(ConfirmMetrics.Scope scope) {
         if (confirmMetrics == null) { // a send to several destinations has one completion
-            confirmMetrics = metrics;
-            metrics.onRequested(this);
+            confirmMetrics = scope;
+            scope.metrics().onRequested(this);
         }
     }
 

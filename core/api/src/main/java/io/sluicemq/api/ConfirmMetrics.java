@@ -16,6 +16,17 @@ import org.jspecify.annotations.Nullable;
 @LoopOwned
 public final class ConfirmMetrics {
 
+    /** The metrics of a loop and the meter of a virtual host, as one reference, because each publish holds it. */
+    public record Scope(ConfirmMetrics metrics, MessageMeter meter) {
+
+        void onCompleted(Completion completion, boolean isRejected) {
+            metrics.onCompleted(completion, isRejected);
+            if (!isRejected) {
+                meter.count(MessageCounter.CONFIRM);
+            }
+        }
+    }
+
     static final int SAMPLE_INTERVAL = 256;
     private static final long MAX_SAMPLE_NANOS = TimeUnit.MINUTES.toNanos(1);
 

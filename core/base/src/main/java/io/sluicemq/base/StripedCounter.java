@@ -1,6 +1,7 @@
 package io.sluicemq.base;
 
 import java.util.Arrays;
+import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLongFieldUpdater;
 import org.jspecify.annotations.Nullable;
 
@@ -9,6 +10,9 @@ import org.jspecify.annotations.Nullable;
  * needs no atomic instruction, which would wait for the preceding copy of a message to reach the cache.
  */
 public final class StripedCounter {
+
+    /** The minimum time that a rate covers, once enough samples exist. */
+    public static final long MIN_RATE_WINDOW_NANOS = TimeUnit.SECONDS.toNanos(5);
 
     private static final Stripe[] NONE = {};
 
@@ -22,11 +26,19 @@ public final class StripedCounter {
         private Stripe() {}
 
         public void increment() {
-            VALUE.lazySet(this, value + 1);
+            add(1);
+        }
+
+        public void add(long amount) {
+            VALUE.lazySet(this, value + amount);
         }
     }
 
+    private record Sample(long nanos, long sum) {}
+
     private volatile @Nullable Stripe[] stripes = NONE;
+    private @Nullable Sample earlier;
+    private @Nullable Sample later;
 
     /** Returns the stripe that only this loop may use. */
     public Stripe stripeOf(Loop loop) {
@@ -48,5 +60,16 @@ public final class StripedCounter {
             sum += stripe == null ? 0 : stripe.value;
         }
         return sum;
+    }
+
+    /** Returns the increase per second since an earlier call, or 0 for the first call. */
+    public synchronized double rate(long nowNanos) {
+        long sum = sum();
+        if (later == null || nowNanos - later.nanos >= MIN_RATE_WINDOW_NANOS) {
+            earlier = later;
+            later = new Sample(nowNanos, sum);
+        }
+        Sample start = earlier == null ? later : earlier;
+        return nowNanos - start.nanos <= 0 ? 0 : (sum - start.sum) * 1e9 / (nowNanos - start.nanos);
     }
 }

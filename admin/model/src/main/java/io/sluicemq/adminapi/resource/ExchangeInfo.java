@@ -15,5 +15,6 @@ public record ExchangeInfo(
         long bindings, ObjectNode arguments, @Omitted @Nullable ExchangeStats messageStats,
         @Omitted @Nullable String policy, @Omitted @Nullable String shard) implements ShardRow {
 
-    public record ExchangeStats(long publishIn) {}
+    public record ExchangeStats(long publishIn, MessageStats.Rate publishInDetails, long publishOut,
+            MessageStats.Rate publishOutDetails) {}
 }

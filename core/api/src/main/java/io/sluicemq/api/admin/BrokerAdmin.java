@@ -1,5 +1,6 @@
 package io.sluicemq.api.admin;
 
+import io.sluicemq.api.MessageRates;
 import io.sluicemq.api.blocking.BlockingEpisodes;
 import io.sluicemq.api.session.XaId;
 import io.sluicemq.api.session.XaResult;
@@ -44,6 +45,9 @@ public interface BrokerAdmin extends MessageAdmin {
     List<String> virtualHosts();
 
     CompletableFuture<Optional<VirtualHostView>> virtualHost(String name);
+
+    /** Returns the traffic of a virtual host, including that of its deleted queues; none for an unknown name. */
+    CompletableFuture<MessageRates> messageRates(String virtualHost);
 
     List<AddressSpec> declaredAddresses(String virtualHost);
 

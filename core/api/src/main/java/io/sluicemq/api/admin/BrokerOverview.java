@@ -1,5 +1,6 @@
 package io.sluicemq.api.admin;
 
+import io.sluicemq.api.MessageRates;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -8,7 +9,7 @@ import java.util.Optional;
  * Broker-wide statistics.
  *
  * @param counters all counters, or those that can be attributed to the virtual hosts of a tenant
- * @param rates the sum over all queues
+ * @param rates the sum over the virtual hosts
  * @param memoryBytes the memory used by messages
  */
 public record BrokerOverview(

@@ -1,5 +1,6 @@
 package io.sluicemq.api.admin;
 
+import io.sluicemq.api.MessageRates;
 import io.sluicemq.api.message.RemovalReason;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;

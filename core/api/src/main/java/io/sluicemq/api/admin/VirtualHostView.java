@@ -1,5 +1,7 @@
 package io.sluicemq.api.admin;
 
+import io.sluicemq.api.MessageRates;
+
 /**
  * A snapshot of a virtual host. Message counts are totals over its queues.
  *

@@ -1,5 +1,6 @@
 package io.sluicemq.api.session;
 
+import io.sluicemq.api.MessageRates;
 import io.sluicemq.api.producer.Producer;
 import io.sluicemq.api.producer.WaitReason;
 import io.sluicemq.api.topology.AddressOperations;
@@ -61,6 +62,7 @@ public record ConnectionDetails(
      * @param blockedOn a description of the address and limit that block them; empty if none is blocked
      * @param endpoints empty for AMQP 0-9-1 and Core
      * @param targets a bounded list of recent publish destinations
+     * @param rates null except for AMQP 0-9-1
      */
     public record Channel(
             int number,
@@ -74,7 +76,15 @@ public record ConnectionDetails(
             long parkedBytes,
             String blockedOn,
             List<Endpoint> endpoints,
-            List<Target> targets) {
+            List<Target> targets,
+            @Nullable MessageRates rates) {
+
+        public Channel(int number, int consumers, long unsettled, int prefetch, int channelPrefetch, boolean confirms,
+                boolean transactional, int parkedMessages, long parkedBytes, String blockedOn, List<Endpoint> endpoints,
+                List<Target> targets) {
+            this(number, consumers, unsettled, prefetch, channelPrefetch, confirms, transactional, parkedMessages,
+                    parkedBytes, blockedOn, endpoints, targets, null);
+        }
 
         public Channel {
             endpoints = List.copyOf(endpoints);

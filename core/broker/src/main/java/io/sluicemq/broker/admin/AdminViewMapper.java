@@ -32,9 +32,10 @@ final class AdminViewMapper {
 
     private AdminViewMapper() {}
 
-    static ExchangeView exchange(String virtualHost, Exchange<QueueProxy> exchange) {
+    static ExchangeView exchange(String virtualHost, Exchange<QueueProxy> exchange, long nowNanos) {
         return new ExchangeView(virtualHost, exchange.spec().toDeclaration(), exchange.bindingCount(),
-                exchange.published().sum());
+                exchange.published().sum(), exchange.routed().sum(), exchange.published().rate(nowNanos),
+                exchange.routed().rate(nowNanos));
     }
 
     static LoopView loop(Loop loop, LoopQueues queues, SessionRegistry sessions, long requestedNanos) {

@@ -2,6 +2,7 @@ package io.sluicemq.broker.admin;
 
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.Callback;
+import io.sluicemq.api.MessageRates;
 import io.sluicemq.api.admin.AddressDescriptor;
 import io.sluicemq.api.admin.AddressView;
 import io.sluicemq.api.admin.AdminCaller;
@@ -19,7 +20,6 @@ import io.sluicemq.api.admin.LimitsView;
 import io.sluicemq.api.admin.LinkEnd;
 import io.sluicemq.api.admin.MessageAction;
 import io.sluicemq.api.admin.MessageOperationStatus;
-import io.sluicemq.api.admin.MessageRates;
 import io.sluicemq.api.admin.MessageSelection;
 import io.sluicemq.api.admin.MessageView;
 import io.sluicemq.api.admin.MetricsSnapshot;
@@ -193,7 +193,7 @@ public abstract class EngineAdmin implements BrokerAdmin {
         return onQueues(queues(name), (info, queue) -> {
             byLoop.get(queue.loop().index()).add(AdminViewMapper.view(info, queue));
             return true;
-        }).thenApply(_ -> {
+        }).thenCombine(messageRates(name), (_, rates) -> {
             QueueTotals sums = new QueueTotals();
             byLoop.forEach(sums::add);
             CapacityAccount account = host.account();
@@ -201,22 +201,30 @@ public abstract class EngineAdmin implements BrokerAdmin {
                     AdminViewMapper.limits(account == null ? AddressLimits.UNLIMITED : account.limits());
             return Optional.of(new VirtualHostView(
                     name, host.queueCount(), table.exchangeCount(), sums.ready, sums.unsettled,
-                    sums.delayed, sums.consumers, sums.rates, limits,
+                    sums.delayed, sums.consumers, rates, limits,
                     account == null ? 0 : account.usedBytes(),
                     account == null ? 0 : account.usedMessages()));
         });
     }
 
+    @Override
+    public CompletableFuture<MessageRates> messageRates(String virtualHost) {
+        VirtualHost host = hosts.get(virtualHost);
+        if (host == null) {
+            return CompletableFuture.completedFuture(MessageRates.NONE);
+        }
+        return LoopQueries.onLoops(contexts, context -> host.meter(context.loop()).sample(context.loop().nanoTime()))
+                .thenApply(parts -> parts.stream().reduce(MessageRates.NONE, MessageRates::plus));
+    }
+
     private static final class QueueTotals {
 
-        private MessageRates rates = MessageRates.NONE;
         private long ready;
         private long unsettled;
         private long delayed;
         private long consumers;
 
         void add(QueueTotals other) {
-            rates = rates.plus(other.rates);
             ready += other.ready;
             unsettled += other.unsettled;
             delayed += other.delayed;
@@ -224,7 +232,6 @@ public abstract class EngineAdmin implements BrokerAdmin {
         }
 
         void add(QueueView queue) {
-            rates = rates.plus(queue.rates());
             ready += queue.readyMessages();
             unsettled += queue.unsettledMessages();
             delayed += queue.delayedMessages();
@@ -246,14 +253,14 @@ public abstract class EngineAdmin implements BrokerAdmin {
     @Override
     public List<ExchangeView> exchanges(String virtualHost) {
         return host(virtualHost).table().exchanges().stream()
-                .map(exchange -> AdminViewMapper.exchange(virtualHost, exchange))
+                .map(exchange -> AdminViewMapper.exchange(virtualHost, exchange, contexts[0].loop().nanoTime()))
                 .toList();
     }
 
     @Override
     public Optional<ExchangeView> exchange(String virtualHost, String name) {
         return Optional.ofNullable(host(virtualHost).table().exchange(name))
-                .map(exchange -> AdminViewMapper.exchange(virtualHost, exchange));
+                .map(exchange -> AdminViewMapper.exchange(virtualHost, exchange, contexts[0].loop().nanoTime()));
     }
 
     @Override

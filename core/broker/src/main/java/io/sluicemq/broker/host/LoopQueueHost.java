@@ -53,7 +53,8 @@ public final class LoopQueueHost implements QueueHost {
         this.host = host;
         this.context = context;
         this.services = new QueueServices(
-                context.loop(), context.memory(), context.counters(), context.metrics().traffic(),
+                context.loop(), context.memory(), context.counters(), context.metrics().newHostMeter(),
+                context.metrics().traffic(),
                 context.metrics()::limitExceeded,
                 new LogRateLimiter(TimeUnit.SECONDS.toNanos(10)),
                 host.share(Resource.TOPOLOGY_MEMORY),

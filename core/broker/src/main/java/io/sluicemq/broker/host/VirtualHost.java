@@ -4,6 +4,7 @@ import static java.util.Objects.requireNonNull;
 
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.Completion;
+import io.sluicemq.api.MessageMeter;
 import io.sluicemq.api.auth.ResourceQuotas;
 import io.sluicemq.api.auth.UserPrincipal;
 import io.sluicemq.api.message.MessageFilter;
@@ -865,6 +866,11 @@ public final class VirtualHost implements RoutingView {
     @Override
     public PublishObserver observer(Loop here) {
         return queueHosts[here.index()].observer();
+    }
+
+    /** Returns the part of the virtual host's message counters that belongs to a loop. */
+    public MessageMeter meter(Loop here) {
+        return queueHosts[here.index()].services().meter();
     }
 
     public LoopQueueHost queueHost(int loopIndex) {

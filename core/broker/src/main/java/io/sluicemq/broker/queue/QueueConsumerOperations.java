@@ -1,6 +1,7 @@
 package io.sluicemq.broker.queue;
 
 import io.sluicemq.api.BrokerError;
+import io.sluicemq.api.MessageCounter;
 import io.sluicemq.api.admin.BrokerEvent;
 import io.sluicemq.api.admin.BrokerEvent.Field;
 import io.sluicemq.api.admin.BrokerEvent.Kind;
@@ -358,17 +359,21 @@ public final class QueueConsumerOperations {
 
     /** Delivers one message to a one-off consumer or runs {@code ifEmpty}; asynchronously after a page-in. */
     public void get(QueueConsumer receiver, Runnable ifEmpty) {
+        Runnable onEmpty = () -> {
+            queue.rates().count(MessageCounter.GET_EMPTY);
+            ifEmpty.run();
+        };
         queue.loop().assertCurrent();
         receiver.end();
         queue.expiryTimer().restart();
         if (dispatchPaused && !receiver.isAdmin()) {
-            ifEmpty.run();
+            onEmpty.run();
             return;
         }
         if (!receiver.isAdmin()) {
             visits(receiver).onGet(receiver, queue.loop().nanoTime());
             queue.observers().forEach(MessageObserver::onGet);
         }
-        queue.dispatcher().get(receiver, ifEmpty);
+        queue.dispatcher().get(receiver, onEmpty);
     }
 }

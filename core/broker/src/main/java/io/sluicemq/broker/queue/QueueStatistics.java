@@ -1,6 +1,6 @@
 package io.sluicemq.broker.queue;
 
-import io.sluicemq.api.admin.MessageRates;
+import io.sluicemq.api.MessageRates;
 import io.sluicemq.api.message.RemovalReason;
 import java.util.Map;
 

@@ -14,6 +14,7 @@ public final class Exchange<Q> {
 
     private final ExchangeSpec spec;
     private final StripedCounter published;
+    private final StripedCounter routed;
     private final PersistentSet<Binding> bindings;
 
     /** The number of exchange-to-exchange bindings. */
@@ -28,12 +29,14 @@ public final class Exchange<Q> {
 
     private final Object stamp = new Object();
 
-    private Exchange(ExchangeSpec spec, StripedCounter published, PersistentSet<Binding> bindings, int exchangeBindings,
+    private Exchange(ExchangeSpec spec, StripedCounter published, StripedCounter routed,
+            PersistentSet<Binding> bindings, int exchangeBindings,
             BindingIndex<Q> index,
             @Nullable BindingIndex<FilteredTarget<Q>> filtered, @Nullable String alternate) {
         this.alternate = alternate;
         this.spec = spec;
         this.published = published;
+        this.routed = routed;
         this.bindings = bindings;
         this.exchangeBindings = exchangeBindings;
         this.index = index;
@@ -41,12 +44,13 @@ public final class Exchange<Q> {
     }
 
     static <Q> Exchange<Q> of(ExchangeSpec spec) {
-        return new Exchange<>(spec, new StripedCounter(), PersistentSet.empty(), 0, spec.emptyIndex(), null,
+        return new Exchange<>(spec, new StripedCounter(), new StripedCounter(), PersistentSet.empty(), 0,
+                spec.emptyIndex(), null,
                 spec.alternate());
     }
 
     Exchange<Q> withAlternate(@Nullable String other) {
-        return new Exchange<>(spec, published, bindings, exchangeBindings, index, filtered, other);
+        return new Exchange<>(spec, published, routed, bindings, exchangeBindings, index, filtered, other);
     }
 
     public @Nullable String alternate() {
@@ -56,6 +60,11 @@ public final class Exchange<Q> {
     /** Counts the messages that producers send to it. All versions of the exchange share the counter. */
     public StripedCounter published() {
         return published;
+    }
+
+    /** Counts those messages once for each queue to which they were routed. */
+    public StripedCounter routed() {
+        return routed;
     }
 
     public String name() {
@@ -106,22 +115,22 @@ public final class Exchange<Q> {
     Exchange<Q> with(Binding binding, @Nullable Q queue) {
         if (binding.isFiltered()) {
             BindingIndex<FilteredTarget<Q>> before = filtered == null ? spec.emptyIndex() : filtered;
-            return new Exchange<>(spec, published, bindings.add(binding), exchangeBindings, index,
+            return new Exchange<>(spec, published, routed, bindings.add(binding), exchangeBindings, index,
                     before.with(binding, new FilteredTarget<>(requireNonNull(queue), binding)), alternate);
         }
         int more = binding.kind() == Binding.Kind.EXCHANGE ? 1 : 0;
-        return new Exchange<>(spec, published, bindings.add(binding), exchangeBindings + more,
+        return new Exchange<>(spec, published, routed, bindings.add(binding), exchangeBindings + more,
                 index.with(binding, queue), filtered, alternate);
     }
 
     Exchange<Q> without(Binding binding, @Nullable Q queue) {
         if (binding.isFiltered()) {
-            return new Exchange<>(spec, published, bindings.remove(binding), exchangeBindings, index,
+            return new Exchange<>(spec, published, routed, bindings.remove(binding), exchangeBindings, index,
                     requireNonNull(filtered).without(binding, new FilteredTarget<>(requireNonNull(queue), binding)),
                     alternate);
         }
         int fewer = binding.kind() == Binding.Kind.EXCHANGE ? 1 : 0;
-        return new Exchange<>(spec, published, bindings.remove(binding), exchangeBindings - fewer,
+        return new Exchange<>(spec, published, routed, bindings.remove(binding), exchangeBindings - fewer,
                 index.without(binding, queue), filtered,
                 alternate);
     }

@@ -78,6 +78,7 @@ final class DirectReplyAddress implements ReplyAddress {
         }
         target.unwritten(message.sizeBytes());
         registry.context().counters().increment(Counter.DELIVERED);
+        target.session.host().meter(registry.context().loop()).countDelivery(true, false);
         target.consumer.deliver(new PresettledDelivery(message, Delivery.NEVER));
     }
 

@@ -47,6 +47,7 @@ final class RouteCache {
         @Nullable
         RoutingRules rules;
         StripedCounter.@Nullable Stripe published;
+        StripedCounter.@Nullable Stripe routed;
         /** Soft, because a stale route refers to deleted queues, which no budget covers. */
         SoftReference<RoutingResult> route = NO_ROUTE;
         /** The permissions that allowed this route, or null if unchecked. */
@@ -87,6 +88,7 @@ final class RouteCache {
                 && entry.version == table.version() && entry.route.get() instanceof RoutingResult route
                 && !route.isUnroutable() && !route.isSelective()) {
             Objects.requireNonNull(entry.published).increment();
+            Objects.requireNonNull(entry.routed).add(route.size());
             return route;
         }
         return null;
@@ -176,6 +178,7 @@ final class RouteCache {
             entry.stamp = cacheable && !router.isDiverted() ? stamp : null;
             entry.rules = rules;
             entry.published = exchange.published().stripeOf(loop);
+            entry.routed = exchange.routed().stripeOf(loop);
             entry.route = cacheable ? new SoftReference<>(route) : NO_ROUTE;
             entry.allowedBy = allowedBy;
         }

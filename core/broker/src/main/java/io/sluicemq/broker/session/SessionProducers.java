@@ -3,6 +3,9 @@ package io.sluicemq.broker.session;
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.Callback;
 import io.sluicemq.api.Completion;
+import io.sluicemq.api.ConfirmMetrics;
+import io.sluicemq.api.MessageCounter;
+import io.sluicemq.api.MessageMeter;
 import io.sluicemq.api.admin.Counter;
 import io.sluicemq.api.consumer.ConsumerOperations.ReplyAddress;
 import io.sluicemq.api.message.AddressScope;
@@ -65,6 +68,8 @@ public final class SessionProducers
     private final VirtualHost host;
     private final LoopStorage storage;
     private final LoopMetrics metrics;
+    private final MessageMeter meter;
+    private final ConfirmMetrics.Scope confirms;
     private final SessionRegistry registry;
     private final Authorizer authorizer;
     private final RouteCache routeCache;
@@ -85,6 +90,8 @@ public final class SessionProducers
         this.host = session.host();
         this.storage = registry.context().storage();
         this.metrics = registry.context().metrics();
+        this.meter = host.meter(storage.loop());
+        this.confirms = new ConfirmMetrics.Scope(metrics.confirmMetrics(), meter);
         this.registry = registry;
         this.observer = host.observer(storage.loop());
         this.authorizer = authorizer;
@@ -208,7 +215,11 @@ public final class SessionProducers
         if (isDirectReply(message)) {
             CreditReservation.spendUnreserved(producer);
             if (!hasValidReplyAddress(message)) {
+                countPublish(PublishResult.UNROUTABLE, producer);
                 return PublishResult.UNROUTABLE;
+            }
+            if (completion != null) {
+                completion.trackWith(confirms);
             }
             sendDirectReply(message);
             return PublishResult.DIRECT_REPLY;
@@ -255,7 +266,7 @@ public final class SessionProducers
             @Nullable Producer producer) {
         metrics.counters().increment(Counter.PUBLISHED);
         if (completion != null) {
-            completion.trackWith(metrics.confirmMetrics());
+            completion.trackWith(confirms);
         }
         if (producer != null) {
             producer.onRouted(route.size());
@@ -263,8 +274,32 @@ public final class SessionProducers
         if (message.scope() == AddressScope.RETAINED) {
             message.publishedBy(session.principal().id());
         }
+        countPublish(route, producer);
         reportRoute(message, route);
         flow.publisher().publish(message, route, terms, MulticastAccounts.of(host, message), completion, producer);
+    }
+
+    @Override
+    public MessageMeter meter() {
+        return meter;
+    }
+
+    @Override
+    public void countPublish(PublishResult result, @Nullable Producer producer) {
+        meter.count(MessageCounter.PUBLISH);
+        if (result.isUnroutable() && countsUnrouted) {
+            // The admin API has no producer, and reports the route in its response.
+            meter.countUnroutable(
+                    producer == null ? isAdmin() : producer.unroutableHandler() != UnroutableHandler.CONFIRM);
+        }
+    }
+
+    /** Counts a route that {@link RouteCache#findOrdinary} has not counted, after its selectors have been applied. */
+    private RoutingResult countRouted(Message message, RoutingResult route) {
+        if (route.size() > 0 && host.table().exchange(message.exchange()) instanceof Exchange<QueueProxy> exchange) {
+            exchange.routed().stripeOf(storage.loop()).add(route.size());
+        }
+        return route;
     }
 
     @Override
@@ -377,11 +412,13 @@ public final class SessionProducers
         }
         if (route.size() == 0 || tryEvaluateNow(route.isSelective() ? route.filterCost(properties) : 0)) {
             return completeRoute(message,
-                    route.isSelective() ? route.forMessage(properties, session.clientId()) : route, usedAlternate);
+                    countRouted(message,
+                            route.isSelective() ? route.forMessage(properties, session.clientId()) : route),
+                    usedAlternate);
         }
         return flow.publisher().awaitRoute(message, List.of(new SlicedEvaluation(properties, route.selectors())),
-                () -> completeRoute(message, route.forMessage(properties, session.clientId())
-                        .plus(host.lateSubscribers(message, route.targets())), usedAlternate));
+                () -> completeRoute(message, countRouted(message, route.forMessage(properties, session.clientId())
+                        .plus(host.lateSubscribers(message, route.targets()))), usedAlternate));
     }
 
     /** Only a route that is not cached comes here. A large fan-out says nothing about the purpose of one queue. */
@@ -483,7 +520,7 @@ public final class SessionProducers
         Map<Long, String> arrivals = new HashMap<>();
         for (var each : routesOfCopies.entrySet()) {
             Message copy = each.getKey().message();
-            RoutingResult matching = each.getValue().forMessage(each.getKey(), session.clientId());
+            RoutingResult matching = countRouted(copy, each.getValue().forMessage(each.getKey(), session.clientId()));
             matching.queues().forEach(queue -> arrivals.putIfAbsent(queue.id(), copy.arrivalAddress(queue.id())));
             all = all.union(matching);
         }
@@ -531,6 +568,7 @@ public final class SessionProducers
         }
         int index = DirectReplyAddress.loopOf(message.routingKey(), registry.peers().length);
         metrics.counters().increment(Counter.PUBLISHED);
+        meter.count(MessageCounter.PUBLISH);
         SessionRegistry target = registry.peers()[index];
         if (target == registry) {
             DirectReplyAddress.deliver(registry, message);
@@ -566,6 +604,7 @@ public final class SessionProducers
         metrics.counters().increment(Counter.PUBLISHED);
         producer.onRouted(route.size());
         flow.alarm().onPublish(route, message.durable());
+        countPublish(route, producer);
         reportRoute(message, route);
         flow.publisher().publishFromLink(message, route, multicast, completion, producer, onCredit);
     }

@@ -5,6 +5,7 @@ import static java.util.Objects.requireNonNull;
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.Callback;
 import io.sluicemq.api.message.Message;
+import io.sluicemq.api.producer.UnroutableHandler;
 import io.sluicemq.base.Job;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.broker.eventloop.LoopStorage;
@@ -109,7 +110,7 @@ final class CommitRouter implements Job, JournalReadCallback {
             session.host().observer(storage.loop()).onRoutedAgain(publish.historyId(), before, found.route().targets());
             commit.buffer().follow(index, found);
             if (unroutable) {
-                session.flow().onUnrouted(message);
+                session.flow().onUnrouted(message, UnroutableHandler.CONFIRM);
             }
         }
     }

@@ -51,6 +51,9 @@ public final class LocalTransaction implements Transaction {
         /** Passes the result of routing a message to the virtual host's observer. */
         void reportRoute(Message message, PublishResult result);
 
+        /** Counts a routed message in the meter of the virtual host. */
+        void countPublish(PublishResult result, @Nullable Producer producer);
+
         SessionTransactions transactions();
 
         SessionFlow flow();
@@ -145,9 +148,14 @@ public final class LocalTransaction implements Transaction {
 
     @Override
     public PublishResult publish(Message message) {
+        return route(message, null);
+    }
+
+    private PublishResult route(Message message, @Nullable Producer producer) {
         markActive();
         if (session.isDirectReply(message)) {
             if (!session.hasValidReplyAddress(message)) {
+                session.countPublish(PublishResult.UNROUTABLE, producer);
                 return PublishResult.UNROUTABLE;
             }
             uncommitted.addReply(message);
@@ -160,15 +168,19 @@ public final class LocalTransaction implements Transaction {
             routing = pending;
             pending.whenKnown(known -> {
                 routing = routing == pending ? null : routing;
-                add(buffer, message, terms, known);
+                add(buffer, message, terms, known, producer);
             });
         } else {
-            add(buffer, message, terms, found);
+            add(buffer, message, terms, found, producer);
         }
         return found;
     }
 
-    private void add(TransactionBuffer buffer, Message message, RouteTerms terms, PublishResult found) {
+    private void add(TransactionBuffer buffer, Message message, RouteTerms terms, PublishResult found,
+            @Nullable Producer producer) {
+        if (found instanceof RoutingResult) {
+            session.countPublish(found, producer);
+        }
         session.reportRoute(message, found);
         if (found instanceof RoutingResult route && route.size() > 0) {
             buffer.add(
@@ -192,11 +204,11 @@ public final class LocalTransaction implements Transaction {
     public PublishResult publish(Message message, Producer producer) {
         if (producer != null && producer.credit() instanceof CreditReservation credit) {
             credit.spendUnreserved();
-            PublishResult found = publish(message);
+            PublishResult found = route(message, producer);
             credit.onRouted(found instanceof RoutingResult route ? route : RoutingResult.EMPTY);
             return found;
         }
-        return publish(message);
+        return route(message, producer);
     }
 
     /**

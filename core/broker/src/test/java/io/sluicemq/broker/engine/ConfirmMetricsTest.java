@@ -6,6 +6,7 @@ import com.sun.management.ThreadMXBean;
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.Completion;
 import io.sluicemq.api.ConfirmMetrics;
+import io.sluicemq.api.MessageMeter;
 import io.sluicemq.testkit.ManualLoop;
 import io.sluicemq.testkit.ManualLoopGroup;
 import java.lang.management.ManagementFactory;
@@ -22,6 +23,7 @@ class ConfirmMetricsTest {
     private final ManualLoopGroup loops = new ManualLoopGroup(1);
     private final ManualLoop loop = loops.get(0);
     private final ConfirmMetrics answers = new ConfirmMetrics(loop);
+    private final ConfirmMetrics.Scope scope = new ConfirmMetrics.Scope(answers, new MessageMeter(0, null));
     private final ArrayDeque<Completion> owed = new ArrayDeque<>();
 
     private void owe(int count) {
@@ -31,7 +33,7 @@ class ConfirmMetricsTest {
                     @Override
                     protected void complete(BrokerError refusal) {}
                 };
-                completion.trackWith(answers);
+                completion.trackWith(scope);
                 owed.add(completion);
             }
         });
@@ -104,7 +106,7 @@ class ConfirmMetricsTest {
 
     private void count(Completion[] completions, int from, int to) {
         for (int i = from; i < to; i++) {
-            completions[i].trackWith(answers);
+            completions[i].trackWith(scope);
             completions[i].seal();
         }
     }

@@ -5,6 +5,7 @@ import io.netty.buffer.Unpooled;
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.Callback;
 import io.sluicemq.api.CloseReason;
+import io.sluicemq.api.MessageMeter;
 import io.sluicemq.api.consumer.ConsumerTarget;
 import io.sluicemq.api.consumer.Delivery.Outcome;
 import io.sluicemq.api.producer.Producer;
@@ -47,6 +48,7 @@ final class Amqp091Channel implements ProtocolChannel, CommandQueue.Handler<Queu
 
     private final Amqp091Connection connection;
     private final int number;
+    private final MessageMeter meter;
     private final ChannelPublishHandler publishHandler;
     private final ChannelConsumeHandler consumeHandler;
     private final ChannelTopologyHandler topology;
@@ -62,10 +64,15 @@ final class Amqp091Channel implements ProtocolChannel, CommandQueue.Handler<Queu
     Amqp091Channel(Amqp091Connection connection, int number) {
         this.connection = connection;
         this.number = number;
+        this.meter = new MessageMeter(connection.loop().nanoTime(), null);
         this.commands = new CommandQueue<>(connection, this);
         this.publishHandler = new ChannelPublishHandler(this, connection);
         this.consumeHandler = new ChannelConsumeHandler(this, connection);
         this.topology = new ChannelTopologyHandler(this, connection);
+    }
+
+    MessageMeter meter() {
+        return meter;
     }
 
     int number() {
@@ -92,7 +99,8 @@ final class Amqp091Channel implements ProtocolChannel, CommandQueue.Handler<Queu
                 producer.parkedBytes(),
                 ConnectionReport.blockedOn(producer),
                 List.of(),
-                publishHandler.targets());
+                publishHandler.targets(),
+                meter.sample(connection.loop().nanoTime()));
     }
 
     /** Confirms are still sent during an orderly close, but not after a channel error. */

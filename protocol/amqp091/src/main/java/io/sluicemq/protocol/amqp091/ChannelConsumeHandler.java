@@ -3,6 +3,7 @@ package io.sluicemq.protocol.amqp091;
 import static java.util.Objects.requireNonNull;
 
 import io.sluicemq.api.Callback;
+import io.sluicemq.api.MessageCounter;
 import io.sluicemq.api.consumer.ConsumerHandle;
 import io.sluicemq.api.consumer.ConsumerSpec;
 import io.sluicemq.api.consumer.ConsumerSpec.CreditMode;
@@ -77,6 +78,9 @@ final class ChannelConsumeHandler {
     /** Whether a Qpid JMS client has shown that it distinguishes failed from prefetched messages. */
     private boolean reportsFailures;
     private int recoveredFailures;
+
+    /** The size of {@link #unacked} cannot tell how many one frame has settled, because that can cause new deliveries. */
+    private long removedDeliveries;
 
     ChannelConsumeHandler(Amqp091Channel channel, Amqp091Connection connection) {
         this.channel = channel;
@@ -451,6 +455,7 @@ final class ChannelConsumeHandler {
         } else if (consumer != null && !consumer.isNoAck()) {
             maxRevokedTag = deliveryTag;
         }
+        channel.meter().countDelivery(delivery.settled(), delivery.redelivered());
         FrameEncoder.basicDeliver(
                 connection.out(),
                 channel.number(),
@@ -516,6 +521,7 @@ final class ChannelConsumeHandler {
 
     private void onGetResult(@Nullable Delivery delivery) {
         if (delivery == null) {
+            channel.meter().count(MessageCounter.GET_EMPTY);
             FrameEncoder.basicGetEmpty(connection.out(), channel.number());
         } else if (LargeMessageConverter.isNeeded(delivery.message(), Amqp091MessageFormat.INSTANCE)) {
             Callback<Delivery> response = channel.<Delivery>request(MethodId.BASIC_GET, this::sendGetOk)
@@ -547,6 +553,7 @@ final class ChannelConsumeHandler {
             delivery.releaseMessage();
             unacked.add(deliveryTag, delivery, null);
         }
+        channel.meter().countGet(delivery.settled(), delivery.redelivered());
         FrameEncoder.basicGetOk(
                 connection.out(),
                 channel.number(),
@@ -578,10 +585,14 @@ final class ChannelConsumeHandler {
         SessionTransaction<@Nullable ChannelConsumer> transaction = transactionFor(outcome);
         UnackedDeliveries.Visitor<Delivery, @Nullable ChannelConsumer> visitor =
                 transaction != null ? addToTransaction : visitor(outcome);
+        long removedBefore = removedDeliveries;
         if (!multiple) {
             unacked.remove(deliveryTag, visitor);
         } else {
             unacked.removeUpTo(all ? lastDeliveryTag : deliveryTag, visitor);
+        }
+        if (method == MethodId.BASIC_ACK) {
+            channel.meter().add(MessageCounter.ACK, removedDeliveries - removedBefore);
         }
         if (transaction != null) {
             transaction.settle(outcome);
@@ -624,6 +635,7 @@ final class ChannelConsumeHandler {
     }
 
     private void settle(Delivery delivery, @Nullable ChannelConsumer consumer, Outcome outcome) {
+        removedDeliveries++;
         onSettled(consumer);
         delivery.settle(outcome);
     }
@@ -636,6 +648,7 @@ final class ChannelConsumeHandler {
     }
 
     private void addToTransaction(long tag, Delivery delivery, @Nullable ChannelConsumer consumer) {
+        removedDeliveries++;
         requireNonNull(channel.transaction()).addAck(tag, delivery, consumer);
     }
 

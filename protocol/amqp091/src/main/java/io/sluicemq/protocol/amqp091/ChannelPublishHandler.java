@@ -6,6 +6,7 @@ import io.netty.buffer.ByteBuf;
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.BrokerError.Kind;
 import io.sluicemq.api.Completion;
+import io.sluicemq.api.MessageCounter;
 import io.sluicemq.api.consumer.ConsumerOperations.ReplyAddress;
 import io.sluicemq.api.message.BodyStore;
 import io.sluicemq.api.message.Message;
@@ -210,6 +211,7 @@ final class ChannelPublishHandler implements BodyAssembler.Listener {
     }
 
     private void publish(Message message, StoredBody stored) {
+        channel.meter().count(MessageCounter.PUBLISH);
         if (mandatory && channel.transaction() == null && isReply(message)) {
             // Only the requester's event loop knows whether the reply consumer still exists.
             StoredBody held = stored.newReference();
@@ -290,6 +292,7 @@ final class ChannelPublishHandler implements BodyAssembler.Listener {
 
     private void unroutable(Message message, @Nullable SessionTransaction<@Nullable ChannelConsumer> transaction) {
         if (!mandatory) {
+            channel.meter().count(MessageCounter.DROP_UNROUTABLE);
             return;
         }
         if (transaction != null) {
@@ -322,6 +325,7 @@ final class ChannelPublishHandler implements BodyAssembler.Listener {
 
     /** Returns an unroutable mandatory message to the client (spec, basic.return). */
     void writeReturn(Message message) {
+        channel.meter().count(MessageCounter.RETURN_UNROUTABLE);
         FrameEncoder.basicReturn(
                 connection.out(),
                 channel.number(),
@@ -346,6 +350,9 @@ final class ChannelPublishHandler implements BodyAssembler.Listener {
     }
 
     private void resolved(long sequence, boolean accepted) {
+        if (accepted) {
+            channel.meter().count(MessageCounter.CONFIRM);
+        }
         if (channel.sendsConfirms() && requireNonNull(confirms).resolve(sequence, accepted)) {
             connection.loop().atIterationEnd(flushConfirms);
             // Requesting the buffer now schedules its flush after the confirms, in the same iteration.

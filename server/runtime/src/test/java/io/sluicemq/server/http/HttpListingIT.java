@@ -213,7 +213,11 @@ class HttpListingIT {
         assertThat(channel.path("prefetch_count").asInt()).isEqualTo(7);
         assertThat(channel.path("confirm").asBoolean()).isTrue();
         assertThat(channel.path("messages_unacknowledged").asInt()).isEqualTo(1);
-        assertThat(http.get("/api/channels/" + HttpTestClient.encoded(name + " (1)")).json()).isEqualTo(channel);
+        JsonNode later = http.get("/api/channels/" + HttpTestClient.encoded(name + " (1)")).json();
+        for (JsonNode each : List.of(channel, later)) {
+            each.findParents("rate").forEach(details -> details.asObject().remove("rate")); // it falls with time
+        }
+        assertThat(later).isEqualTo(channel);
 
         JsonNode consumer = http.get("/api/consumers/%2F").json().get(0);
         assertThat(consumer.path("queue").path("name").asString()).isEqualTo("many.03");

@@ -115,7 +115,7 @@ public record BrokerHttpRoutes(BrokerAdmin broker, BrokerSnapshotCache snapshots
                         count.applyAsLong(Counter.CHANNELS),
                         count.applyAsLong(Counter.QUEUES), exchanges(call), count.applyAsLong(Counter.CONSUMERS)),
                 new OverviewInfo.QueueTotals(ready + unsettled + delayed, ready, unsettled, delayed),
-                MessageStats.of(overview.rates()),
+                MessageStats.ofClients(overview.rates()),
                 new OverviewInfo.MessageMemory(overview.memoryBytes(), overview.memoryLimitBytes()),
                 memoryPlan(server.memoryPlan()),
                 overview.resourceAlarm().map(AlarmInfo::of).orElse(null), blockedLinks(call),
@@ -253,7 +253,7 @@ public record BrokerHttpRoutes(BrokerAdmin broker, BrokerSnapshotCache snapshots
         return new VirtualHostInfo(view.name(), (long) view.queues(), (long) view.exchanges(), view.consumers(),
                 view.readyMessages() + view.unsettledMessages() + view.delayedMessages(), view.readyMessages(),
                 view.unsettledMessages(), view.delayedMessages(), view.usedBytes(), view.usedMessages(),
-                MessageStats.of(view.rates()), LimitsInfo.of(view.limits()), shardOf(call, view.name()),
+                MessageStats.ofClients(view.rates()), LimitsInfo.of(view.limits()), shardOf(call, view.name()),
                 metadata.description(), metadata.tags(), metadata.defaultQueueType(), attributes(metadata), false,
                 false,
                 Map.of(server.nodeName(), "running"));

@@ -247,6 +247,7 @@ public record ConnectionHttpRoutes(BrokerAdmin broker, BrokerSnapshotCache snaps
                         .map(link -> new ChannelInfo.ChannelLink(link.name(), link.role(), link.address(),
                                 link.credit()))
                         .toList(),
+                channel.rates() == null ? null : MessageStats.ofClients(channel.rates()),
                 null);
     }
 

@@ -7,6 +7,7 @@ import io.sluicemq.adminapi.message.PublishOutcome;
 import io.sluicemq.adminapi.resource.BindingInfo;
 import io.sluicemq.adminapi.resource.ExchangeInfo;
 import io.sluicemq.adminapi.resource.ExchangeRequest;
+import io.sluicemq.adminapi.resource.MessageStats;
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.admin.BrokerAdmin;
 import io.sluicemq.api.admin.ExchangeView;
@@ -89,7 +90,11 @@ public record ExchangeHttpRoutes(BrokerAdmin broker, ProvisioningAdmin provision
         ExchangeSpec spec = exchange.spec();
         return new ExchangeInfo(spec.name(), exchange.virtualHost(), spec.type(), spec.durable(), spec.autoDelete(),
                 spec.internal(), exchange.bindings(), ApiJson.map(spec.arguments()),
-                exchange.published() > 0 ? new ExchangeInfo.ExchangeStats(exchange.published()) : null,
+                exchange.published() > 0
+                        ? new ExchangeInfo.ExchangeStats(exchange.published(),
+                                MessageStats.Rate.of(exchange.publishRate()), exchange.routed(),
+                                MessageStats.Rate.of(exchange.routeRate()))
+                        : null,
                 provisioning.policiesOfExchange(exchange.virtualHost(), spec.name()).policy(), null);
     }
 

@@ -1,11 +1,11 @@
 package io.sluicemq.management.http.snapshot;
 
+import io.sluicemq.api.MessageRates;
 import io.sluicemq.api.admin.AddressView;
 import io.sluicemq.api.admin.BackpressureView;
 import io.sluicemq.api.admin.BrokerAdmin;
 import io.sluicemq.api.admin.ConnectionView;
 import io.sluicemq.api.admin.LimitsView;
-import io.sluicemq.api.admin.MessageRates;
 import io.sluicemq.api.admin.QueueDescriptor;
 import io.sluicemq.api.admin.QueueView;
 import io.sluicemq.api.admin.ServerAdmin;
@@ -164,6 +164,7 @@ public final class BrokerSnapshotCache {
         VirtualHostTotals sum = new VirtualHostTotals();
         List<QueueDescriptor> queues = broker.queues(host);
         scan(call, queues, sum::add);
+        sum.add(call.await(broker.messageRates(host)));
         call.await(broker.consumers(queues)).forEach(sum::add);
         return sum;
     }

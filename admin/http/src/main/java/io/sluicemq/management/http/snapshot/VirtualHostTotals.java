@@ -1,10 +1,10 @@
 package io.sluicemq.management.http.snapshot;
 
+import io.sluicemq.api.MessageRates;
 import io.sluicemq.api.admin.BrokerOverview;
 import io.sluicemq.api.admin.ConnectionView;
 import io.sluicemq.api.admin.ConsumerView;
 import io.sluicemq.api.admin.Counter;
-import io.sluicemq.api.admin.MessageRates;
 import io.sluicemq.api.admin.QueueView;
 import java.util.EnumMap;
 import java.util.List;
@@ -36,8 +36,11 @@ public final class VirtualHostTotals {
         count(Counter.READY_MESSAGES, queue.readyMessages());
         count(Counter.UNSETTLED_MESSAGES, queue.unsettledMessages());
         count(Counter.DELAYED_MESSAGES, queue.delayedMessages());
-        rates = rates.plus(queue.rates());
         memoryBytes += queue.residentBytes();
+    }
+
+    void add(MessageRates host) {
+        rates = rates.plus(host);
     }
 
     void add(ConsumerView consumer) {

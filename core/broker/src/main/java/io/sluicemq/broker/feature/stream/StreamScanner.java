@@ -253,7 +253,7 @@ final class StreamScanner {
         queue.dispatcher().chargeRate(consumer);
         queue.dispatcher().assignCopy(entry, consumer);
         queue.onDispatched(entry);
-        queue.rates().countOut();
+        queue.rates().countDelivery(consumer.isPresettled(), entry.redelivered());
         entry.deliver(queue.loop());
     }
 

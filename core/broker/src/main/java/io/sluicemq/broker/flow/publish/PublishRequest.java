@@ -190,7 +190,7 @@ final class PublishRequest extends MessageAdmissionRequest implements PublishDef
         redirect(found.route().targets(), found.accounts());
         retainTargets(route.targets());
         if (found.route().size() == 0) {
-            handler.session().onUnrouted(content);
+            handler.session().onUnrouted(content, found.terms().unroutable());
             if (!found.terms().unroutable().onUnroutable(content)) {
                 admission().reject(this, new BrokerError.Unavailable(
                         "'" + content.address() + "' lost its last queue while the message was blocked"));

@@ -2,9 +2,11 @@ package io.sluicemq.broker.flow.publish;
 
 import static java.util.Objects.requireNonNull;
 
+import io.sluicemq.api.MessageMeter;
 import io.sluicemq.api.message.BodyStore;
 import io.sluicemq.api.message.ConnectionIdentity;
 import io.sluicemq.api.message.Message;
+import io.sluicemq.api.producer.UnroutableHandler;
 import io.sluicemq.api.producer.Wait;
 import io.sluicemq.api.producer.WaitReason;
 import io.sluicemq.api.session.Broker.SessionSpec;
@@ -52,6 +54,9 @@ public final class SessionFlow implements ConnectionPermit.Session, InputBudget.
         RoutingView host();
 
         Transactions transactions();
+
+        /** Returns the virtual host's meter on the session's loop. */
+        MessageMeter meter();
 
         /** Retries the requests for producer credit that an alarm has blocked. */
         void retryCredit();
@@ -178,7 +183,8 @@ public final class SessionFlow implements ConnectionPermit.Session, InputBudget.
     }
 
     /** Counts a waiting message that has lost its last queue. */
-    public void onUnrouted(Message message) {
+    public void onUnrouted(Message message, UnroutableHandler handler) {
+        owner.meter().countUnroutable(handler != UnroutableHandler.CONFIRM);
         shared.metrics.onUnrouted(host().name(), admission.client(), message);
     }
 

@@ -2,8 +2,9 @@ package io.sluicemq.broker.observe.metrics;
 
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.ConfirmMetrics;
+import io.sluicemq.api.MessageMeter;
+import io.sluicemq.api.MessageRates;
 import io.sluicemq.api.admin.Counter;
-import io.sluicemq.api.admin.MessageRates;
 import io.sluicemq.api.blocking.BlockingEpisodeBuffer;
 import io.sluicemq.api.message.ConnectionIdentity;
 import io.sluicemq.api.message.Message;
@@ -41,14 +42,14 @@ public final class LoopMetrics {
     private final ApplicationLog applications = new ApplicationLog();
     private final Loop loop;
     private final LoopCounters counters;
-    private final RateMeter traffic;
+    private final MessageMeter meter;
     private final AuditLogger accessAudit = new AuditLogger(LogEvent.ACCESS_REFUSED, "access");
     private final AuditLogger limitAudit = new AuditLogger(LogEvent.USER_LIMIT_REACHED, "by a limit");
 
     public LoopMetrics(Loop loop, int loops, LoopCounters counters) {
         this.loop = loop;
         this.counters = counters;
-        this.traffic = new RateMeter(loop.nanoTime());
+        this.meter = new MessageMeter(loop.nanoTime(), null);
         this.recentEvents = new RecentEventBuffer(loop);
         this.events = new EventSource(loop, recentEvents::add);
         this.episodes = new BlockingEpisodeBuffer(loop, BlockingEpisodeBuffer.LIMIT_BYTES / loops);
@@ -125,9 +126,12 @@ public final class LoopMetrics {
     }
 
     public MessageRates rates() {
-        traffic.setTotals(counters.get(Counter.PUBLISHED), counters.get(Counter.DELIVERED),
-                counters.removed(RemovalReason.ACKNOWLEDGED));
-        return traffic.sample(loop.nanoTime());
+        return meter.sample(loop.nanoTime());
+    }
+
+    /** Returns a meter for one virtual host, whose counts are part of the {@link #rates}. */
+    public MessageMeter newHostMeter() {
+        return new MessageMeter(loop.nanoTime(), meter);
     }
 
     /** Forgets the past of a deleted virtual host, whose name another tenant may reuse. */

@@ -1,36 +1,24 @@
 package io.sluicemq.broker.observe.metrics;
 
-import io.sluicemq.api.admin.MessageRates;
+import io.sluicemq.api.MessageCounter;
+import io.sluicemq.api.MessageMeter;
 import io.sluicemq.base.LoopOwned;
-import java.util.concurrent.TimeUnit;
 
-/** Counts messages in, out and acknowledged. Rates come from earlier samples, so counting needs no clock. */
+/** The meter of a queue, which also counts the messages that were recovered, removed and retried. */
 @LoopOwned
-public final class RateMeter {
-
-    /** Minimum averaging window, once enough samples exist. */
-    private static final long MIN_WINDOW_NANOS = TimeUnit.SECONDS.toNanos(5);
+public final class RateMeter extends MessageMeter {
 
     private long recovered;
-    private long in;
-    private long out;
-    private long acknowledged;
     private long removed;
     private long retried;
 
-    private Totals earlier;
-    private Totals later;
-
-    private record Totals(long nanos, long in, long out, long acknowledged) {}
-
-    /** @param nowNanos the loop's current time */
-    public RateMeter(long nowNanos) {
-        earlier = new Totals(nowNanos, 0, 0, 0);
-        later = earlier;
+    public RateMeter(long nowNanos, MessageMeter host) {
+        super(nowNanos, host);
     }
 
+    /** The virtual host counts a publish once, and not for each of its queues. */
     public void countIn() {
-        in++;
+        addWithoutParent(MessageCounter.PUBLISH, 1);
     }
 
     /** Counts messages that were loaded from the journal; they do not affect the rates. */
@@ -40,11 +28,11 @@ public final class RateMeter {
 
     /** Returns the number of messages that came in or were recovered. */
     public long enqueued() {
-        return recovered + in;
+        return recovered + in();
     }
 
     public long in() {
-        return in;
+        return total(MessageCounter.PUBLISH);
     }
 
     public void countRemoved(long messages) {
@@ -64,38 +52,12 @@ public final class RateMeter {
         return retried;
     }
 
-    public void countOut() {
-        out++;
-    }
-
     public void countAcknowledged() {
-        acknowledged++;
-    }
-
-    /** Sets totals that are counted elsewhere. */
-    public void setTotals(long inSum, long outSum, long acknowledgedSum) {
-        in = inSum;
-        out = outSum;
-        acknowledged = acknowledgedSum;
+        count(MessageCounter.ACK);
     }
 
     /** Returns the columns of a queue's traffic samples. */
     public int[] totalsWith(int ready, int unacknowledged) {
-        return new int[] {(int) in, (int) out, (int) acknowledged, ready, unacknowledged, 0};
-    }
-
-    /** Returns the totals and their rates per second. */
-    public MessageRates sample(long nowNanos) {
-        if (nowNanos - later.nanos >= MIN_WINDOW_NANOS) {
-            earlier = later;
-            later = new Totals(nowNanos, in, out, acknowledged);
-        }
-        double seconds = (nowNanos - earlier.nanos) / 1e9;
-        if (seconds <= 0) {
-            return new MessageRates(in, out, acknowledged, 0, 0, 0);
-        }
-        return new MessageRates(
-                in, out, acknowledged, (in - earlier.in) / seconds, (out - earlier.out) / seconds,
-                (acknowledged - earlier.acknowledged) / seconds);
+        return new int[] {(int) in(), (int) out(), (int) total(MessageCounter.ACK), ready, unacknowledged, 0};
     }
 }

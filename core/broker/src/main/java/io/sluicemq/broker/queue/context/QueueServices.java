@@ -1,5 +1,6 @@
 package io.sluicemq.broker.queue.context;
 
+import io.sluicemq.api.MessageMeter;
 import io.sluicemq.api.admin.Counter;
 import io.sluicemq.base.LogRateLimiter;
 import io.sluicemq.base.Loop;
@@ -18,6 +19,7 @@ import java.util.function.Consumer;
 /**
  * The broker's services that all queues of one virtual host on one loop share.
  *
+ * @param meter the virtual host's meter on this loop
  * @param limitAudit counts and logs work that a queue refused because of a limit
  * @param skipLog limits the log lines about messages that a consumer cannot receive
  * @param topologyMemory the virtual host's memory for definitions
@@ -28,14 +30,15 @@ import java.util.function.Consumer;
  * @param frozen whether the virtual host is frozen, so that no timer may change its queues
  */
 public record QueueServices(
-        Loop loop, LoopMemoryTracker memory, QueueCounters counters, TrafficRecorder traffic,
+        Loop loop, LoopMemoryTracker memory, QueueCounters counters, MessageMeter meter, TrafficRecorder traffic,
         Consumer<String> limitAudit, LogRateLimiter skipLog, Share topologyMemory,
         Share unackedMemory, Share searchMemory, Share deliveryStateMemory, EventSource events,
         PerNameCounter topicConsumers,
         BooleanSupplier frozen) {
     /** Returns the services of a queue whose messages are not part of the broker's traffic. */
     public QueueServices uncounted() {
-        return new QueueServices(loop, memory, QueueCounters.NONE, traffic, limitAudit, skipLog,
+        return new QueueServices(loop, memory, QueueCounters.NONE, new MessageMeter(loop.nanoTime(), null), traffic,
+                limitAudit, skipLog,
                 topologyMemory, unackedMemory, searchMemory, deliveryStateMemory, events, topicConsumers, frozen);
     }
 

@@ -451,7 +451,11 @@ public final class Dispatcher {
         }
         queue.expiryIndex().onRemoved(entry);
         queue.onDispatched(entry);
-        queue.rates().countOut();
+        if (consumer.hasEnded()) { // the receiver of a get never subscribes
+            queue.rates().countGet(consumer.isPresettled(), entry.redelivered());
+        } else {
+            queue.rates().countDelivery(consumer.isPresettled(), entry.redelivered());
+        }
         queue.counters().add(Counter.DELIVERED, 1);
         if (entry.redelivered()) {
             queue.counters().add(Counter.REDELIVERED, 1);

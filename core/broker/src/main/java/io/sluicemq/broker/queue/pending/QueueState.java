@@ -123,7 +123,7 @@ public abstract class QueueState implements QueueEntryOwner, TopicRing.Member {
         this.groups = new MessageGroups(consumers, services.topologyMemory().ledger().share(holder));
         this.search = new SearchIndex(this, ready, services.searchMemory().ledger().share(holder));
         this.throttle = new ProducerThrottle(loop);
-        this.rates = new RateMeter(loop.nanoTime());
+        this.rates = new RateMeter(loop.nanoTime(), this.services.meter());
         this.pending = new PendingMessages(this);
         this.dequeue = new DequeueHandler(this);
     }

@@ -43,7 +43,7 @@ public abstract class ParkingProducer extends ClientProducer {
         control().beforePublish(message);
         PublishResult result = transaction == null
                 ? connection.session().producers().publish(message, completion, this)
-                : transaction.publish(message);
+                : transaction.publish(message, this);
         control().afterPublish(message, result, transaction != null);
         return result;
     }

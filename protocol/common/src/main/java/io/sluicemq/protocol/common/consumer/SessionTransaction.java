@@ -4,6 +4,7 @@ import io.sluicemq.api.Callback;
 import io.sluicemq.api.consumer.Delivery;
 import io.sluicemq.api.consumer.Delivery.Outcome;
 import io.sluicemq.api.message.Message;
+import io.sluicemq.api.producer.Producer;
 import io.sluicemq.api.producer.PublishResult;
 import io.sluicemq.api.session.BrokerSession;
 import io.sluicemq.base.LoopOwned;
@@ -40,6 +41,11 @@ public final class SessionTransaction<C extends @Nullable Object> implements Tra
     @Override
     public PublishResult publish(Message message) {
         return transaction.publish(message);
+    }
+
+    @Override
+    public PublishResult publish(Message message, Producer producer) {
+        return transaction.publish(message, producer);
     }
 
     /** Records an unroutable mandatory message. */
