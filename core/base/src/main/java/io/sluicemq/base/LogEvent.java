@@ -494,6 +494,10 @@ public enum LogEvent {
             "Another broker's link has been disconnected for `limits.absent-peer-timeout`, so its"
                     + " topic queue was unbound.",
             "If the link was removed, delete the queue. Otherwise its subscribers miss messages until it reconnects."),
+    SHOVEL_NOT_DELETED(8007, Level.WARN,
+            "A shovel has moved the messages of its `src-delete-after`, but the settings could not be"
+                    + " changed. It moves no more messages, and the broker retries the deletion.",
+            "Remove the logged cause. Delete the shovel before a restart, after which it would run again."),
 
     SHARD_CONNECTED(8101, Level.INFO, "Another shard has connected, and both have verified each other.", "None."),
     SHARD_UNAVAILABLE(8102, Level.WARN,

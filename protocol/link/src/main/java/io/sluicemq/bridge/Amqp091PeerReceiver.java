@@ -100,6 +100,11 @@ final class Amqp091PeerReceiver extends Amqp091PeerAttachment implements PeerRec
     }
 
     @Override
+    public void onQueueLength(long messages) {
+        peer.progress().onQueueLength(messages);
+    }
+
+    @Override
     void onOpened() {
         handler.onAttach(this, new Attach().setSource(new Source()));
     }
@@ -232,6 +237,9 @@ final class Amqp091PeerReceiver extends Amqp091PeerAttachment implements PeerRec
 
     @Override
     public void onDelivery(long tag, WireMessage content, long bodyBytes) {
+        if (storing >= peer.progress().remaining()) {
+            return; // a prefetch cannot stop at a total, so the peer requeues the excess when the channel closes
+        }
         storing++;
         lastTag = tag;
         Message message;
@@ -407,6 +415,9 @@ final class Amqp091PeerReceiver extends Amqp091PeerAttachment implements PeerRec
             storing--;
             if (outcome instanceof Accepted) {
                 stored.add(tag);
+                if (isOpen()) { // otherwise the peer delivers the message again
+                    peer.progress().onMoved();
+                }
             } else {
                 holdsRefused = true;
             }

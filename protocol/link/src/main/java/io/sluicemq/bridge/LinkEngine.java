@@ -2,6 +2,7 @@ package io.sluicemq.bridge;
 
 import static java.util.Objects.requireNonNull;
 
+import io.sluicemq.api.admin.LinkParameter;
 import io.sluicemq.api.auth.UserPrincipal;
 import io.sluicemq.api.link.InDoubtMessages;
 import io.sluicemq.api.link.LinkAdmin;
@@ -15,6 +16,7 @@ import io.sluicemq.api.topology.TopologyOperations;
 import io.sluicemq.api.transport.ProtocolEngine;
 import io.sluicemq.api.transport.TransportConnection;
 import io.sluicemq.base.KeyOrder;
+import io.sluicemq.base.LogEvent;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.SnapshotRef;
 import io.sluicemq.protocol.amqp10.Amqp10Protocol;
@@ -28,6 +30,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Consumer;
+import java.util.function.Function;
 import java.util.function.Supplier;
 import java.util.stream.Stream;
 import org.apache.qpid.protonj2.types.transport.AmqpError;
@@ -35,12 +38,16 @@ import org.apache.qpid.protonj2.types.transport.ConnectionError;
 import org.apache.qpid.protonj2.types.transport.ErrorCondition;
 import org.apache.qpid.protonj2.types.transport.Open;
 import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
  * Runs a broker's bridges and federations, and those that other brokers open to it. Callable from any thread; the
  * lists of entries belong to the broker's home loop.
  */
 public final class LinkEngine implements LinkAdmin {
+
+    private static final Logger LOG = LoggerFactory.getLogger(LinkEngine.class);
 
     private record PeerKey(String virtualHost, String user, String entry) implements Comparable<PeerKey> {
         @Override
@@ -66,6 +73,9 @@ public final class LinkEngine implements LinkAdmin {
     private final Amqp10Protocol inProcessProtocol;
     /** Null unless the broker is a shard. */
     private final SnapshotRef<@Nullable Shards> shards = new SnapshotRef<>(null);
+    private final SnapshotRef<Function<LinkConfig, CompletableFuture<Void>>> shovelDeletion = new SnapshotRef<>(
+            _ -> CompletableFuture.failedFuture(new IllegalStateException("the broker cannot change its settings")));
+
     private final StoredMessageCodec codec;
     private final InDoubtReleaser inDoubt;
     private final AbsentPeerMonitor absentPeers;
@@ -205,6 +215,45 @@ public final class LinkEngine implements LinkAdmin {
         return new PeerDialer(this, config, environment.loops().get(nextLoop));
     }
 
+    /** Sets the operation that deletes the shovel of a link. It is called on an event loop, and again if it fails. */
+    public void deleteCompleteShovelsWith(Function<LinkConfig, CompletableFuture<Void>> deletion) {
+        shovelDeletion.publish(deletion);
+    }
+
+    /** Called when a link has moved all that its {@code src-delete-after} requests. */
+    void onComplete(PeerDialer dialer) {
+        home.execute(() -> {
+            LinkConfig config = dialer.config();
+            if (stopped || configured.get(config.name()) != dialer) {
+                return;
+            }
+            if (requireNonNull(config.shovel()).ownsQueue() && dialer.entry().transfers(false)) {
+                String name = config.name().substring(0, config.name().length() - LinkParameter.SOURCE_SUFFIX.length());
+                PeerDialer sender = requireNonNull(configured.get(name));
+                sender.loop().execute(sender::drain);
+            } else {
+                deleteShovel(dialer, true);
+            }
+        });
+    }
+
+    private void deleteShovel(PeerDialer dialer, boolean firstAttempt) {
+        if (stopped || configured.get(dialer.config().name()) != dialer) {
+            return;
+        }
+        shovelDeletion.get().apply(dialer.config()).whenComplete((_, error) -> {
+            if (error == null) {
+                return;
+            }
+            if (firstAttempt) {
+                LogEvent.SHOVEL_NOT_DELETED.log(LOG, "Cannot delete the complete shovel '{}': {}",
+                        dialer.config().name(), error.getMessage());
+            }
+            home.execute(() -> home.schedule(dialer.entry().maxRetryInterval().toNanos(),
+                    () -> deleteShovel(dialer, false)));
+        });
+    }
+
     private static boolean isObsolete(String virtualHost, TopologyOperations.QueueSpec queue,
             List<LinkConfig> configs) {
         String link = requireNonNull(LinkQueueSpec.linkOf(queue));
@@ -248,7 +297,8 @@ public final class LinkEngine implements LinkAdmin {
             throw Amqp10Exception.connection(AmqpError.INVALID_FIELD, "invalid open frame: " + e.getMessage());
         }
         String address = transport.name().split(" -> ", -1)[0];
-        return new LinkedPeer(this, entry, transport.loop(), address, user, new AcceptedPeerListener(user.name()));
+        return new LinkedPeer(this, entry, transport.loop(), address, user, new AcceptedPeerListener(user.name()),
+                new ShovelProgress(entry, () -> {}));
     }
 
     /** A peer may reconnect before this broker notices that its previous connection is dead. */

@@ -103,6 +103,7 @@ final class LinkedPeer implements PeerConnection.Handler, RunningEntry {
     private final String address;
     private final UserPrincipal user;
     private final Listener listener;
+    private final ShovelProgress progress;
     private final LinkedQueueNames names;
     private final ConnectionLogger log;
     private final OneShotTimer drainTimeout;
@@ -133,7 +134,8 @@ final class LinkedPeer implements PeerConnection.Handler, RunningEntry {
     /** @param address the peer's URL or socket address */
     LinkedPeer(
             LinkEngine engine, LinkEntry entry, Loop loop, String address, UserPrincipal user,
-            Listener listener) {
+            Listener listener, ShovelProgress progress) {
+        this.progress = progress;
         this.engine = engine;
         this.entry = entry;
         this.loop = loop;
@@ -156,6 +158,10 @@ final class LinkedPeer implements PeerConnection.Handler, RunningEntry {
     @Override
     public Loop loop() {
         return loop;
+    }
+
+    ShovelProgress progress() {
+        return progress;
     }
 
     LinkEngine engine() {
@@ -597,8 +603,12 @@ final class LinkedPeer implements PeerConnection.Handler, RunningEntry {
         running = false;
         afterRoutes = then;
         watches.forEach(LinkOperations.Watch::close);
-        List.copyOf(routes.values()).forEach(QueueRoute::update);
+        updateRoutes();
         continueIfNoRoutes();
+    }
+
+    void updateRoutes() {
+        List.copyOf(routes.values()).forEach(QueueRoute::update);
     }
 
     private void continueIfNoRoutes() {

@@ -56,6 +56,7 @@ final class PeerDialer implements RunningEntry, OutboundConnector.ConnectHandler
     private final OneShotTimer timer;
     private final LinkBlockRecorder blocks;
     private final MessageIsolator isolator;
+    private final ShovelProgress progress;
     private final Set<String> logged = new HashSet<>();
     /** How the current attempt connects, which is as configured unless the virtual host is on another shard. */
     private LinkPeerConfig target;
@@ -87,6 +88,7 @@ final class PeerDialer implements RunningEntry, OutboundConnector.ConnectHandler
                 entry.maxRetryInterval(), engine.environment().jitterSeed() + entry.name().hashCode());
         this.timer = new OneShotTimer(loop);
         this.isolator = new MessageIsolator(loop);
+        this.progress = new ShovelProgress(entry, () -> engine.onComplete(this));
         this.blocks = new LinkBlockRecorder(
                 engine.environment().broker().blockingEpisodes(loop),
                 new Subject(config.virtualHost(), entry.policy().mode().kind(), entry.name()));
@@ -122,6 +124,14 @@ final class PeerDialer implements RunningEntry, OutboundConnector.ConnectHandler
                 .findFirst().map(LinkConfig::shovel).orElse(null);
         return new LinkQueueCreator(entry, loop).retire(engine.environment().broker(), config.virtualHost(), user,
                 next);
+    }
+
+    /** Makes the link complete once its queue is empty. */
+    void drain() {
+        progress.drain();
+        if (open && peer != null) {
+            peer.updateRoutes();
+        }
     }
 
     private boolean isLocal() {
@@ -162,7 +172,7 @@ final class PeerDialer implements RunningEntry, OutboundConnector.ConnectHandler
 
     private LinkedPeer newPeer(PeerDialect product) {
         hostname = hostnameFor(product);
-        peer = new LinkedPeer(engine, entry, loop, address(), user, this);
+        peer = new LinkedPeer(engine, entry, loop, address(), user, this, progress);
         return peer;
     }
 

@@ -199,6 +199,10 @@ final class QueueRoute {
     }
 
     private @Nullable RouteAttachment nextAttachment() {
+        if (peer.progress().isComplete()) {
+            peer.progress().report();
+            return null;
+        }
         boolean mayInitiate = peer.isRunning() && !retry.isPending();
         if (mayInitiate && inDoubt && queueExists()) {
             return new RouteSender(this, RouteSender.Purpose.RESOLVE);

@@ -72,6 +72,7 @@ abstract class RouteAttachment {
     private void runEvaluation() {
         scheduled = false;
         peer.checkPermission();
+        stopping |= peer.progress().isComplete();
         if (active && requests == 0) {
             evaluate();
         }

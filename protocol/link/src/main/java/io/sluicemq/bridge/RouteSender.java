@@ -112,6 +112,9 @@ final class RouteSender extends RouteAttachment implements PeerSender.Handler, L
     private long settled;
     private long tags;
 
+    /** The value of {@link #settled} when the length of the queue was last requested. */
+    private long measuredAt = -1;
+
     /** The first delivery, until its outcome is known. */
     private @Nullable Delivery first;
     /** Whether a message that the peer rejects without a reason is postponed, instead of ending the attachment. */
@@ -177,6 +180,9 @@ final class RouteSender extends RouteAttachment implements PeerSender.Handler, L
             }
         } else if (purpose == Purpose.RESOLVE) {
             stop();
+        } else if (peer.progress().needsQueueLength() && unsettled() == 0 && measuredAt != settled) {
+            measuredAt = settled;
+            consumer().countBacklog(request(peer.progress()::onQueueLength));
         } else {
             attachment().updateLimit();
             reportState();
@@ -333,7 +339,8 @@ final class RouteSender extends RouteAttachment implements PeerSender.Handler, L
         int window = prober != null && prober.isActive()
                 ? 1
                 : peer.entry().policy().prefetchSize() + route.overtakingMessages();
-        return isStopping() || purpose == Purpose.RESOLVE ? 0 : Math.max(0, settled - trailingRejections + window);
+        long inFlight = Math.min(window - trailingRejections, peer.progress().remaining());
+        return isStopping() || purpose == Purpose.RESOLVE ? 0 : Math.max(0, settled + inFlight);
     }
 
     @Override
@@ -472,6 +479,7 @@ final class RouteSender extends RouteAttachment implements PeerSender.Handler, L
 
     private void onAccepted(Delivery delivery) {
         route.onTransferred(error() == null);
+        peer.progress().onMoved();
         if (trailingRejections > 0) {
             trailingRejections = 0;
             route.onMessageRefused(NO_REASON + ", but accepts others; the link sends it again later");

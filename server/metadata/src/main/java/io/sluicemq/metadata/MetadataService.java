@@ -5,12 +5,17 @@ import io.sluicemq.api.admin.LinkParameter;
 import io.sluicemq.api.admin.PolicyDefinition;
 import io.sluicemq.api.admin.ProvisioningAdmin.SettingDefinitions;
 import io.sluicemq.api.admin.VirtualHostMetadata;
+import io.sluicemq.api.link.LinkConfig;
+import io.sluicemq.base.AuditLogger;
+import io.sluicemq.base.LogEvent;
 import io.sluicemq.base.option.ConfigProblem;
 import io.sluicemq.broker.settings.AddressConfigKeys;
 import io.sluicemq.broker.settings.AddressRule;
+import io.sluicemq.broker.settings.VirtualHostPolicies;
 import io.sluicemq.metadata.config.ServerConfig;
 import io.sluicemq.metadata.config.ServerConfigKeys;
 import io.sluicemq.metadata.config.declaration.DeclaredTopology;
+import io.sluicemq.metadata.config.declaration.LinkParameterMapper;
 import io.sluicemq.metadata.config.format.ConfigException;
 import io.sluicemq.metadata.config.stored.SharedConfiguration;
 import io.sluicemq.metadata.config.user.ConfiguredAccounts;
@@ -29,6 +34,7 @@ import java.util.Set;
 import java.util.concurrent.Executor;
 import java.util.function.BiPredicate;
 import java.util.function.BooleanSupplier;
+import java.util.function.Predicate;
 import java.util.function.UnaryOperator;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
@@ -341,6 +347,17 @@ public final class MetadataService implements AutoCloseable {
         update(store::compareAndSet,
                 metadata -> SettingChanges.edit(metadata,
                         draft -> draft.linkParameters().removeIf(parameter::hasNameOf)));
+    }
+
+    /** Deletes the shovel that a link runs, unless it has been changed since that link started. */
+    public void deleteCompleteShovel(LinkConfig link) {
+        Predicate<LinkParameter> runsLink =
+                each -> LinkParameterMapper.map(each, VirtualHostPolicies.NONE).contains(link);
+        for (LinkParameter shovel : store.read().stored().linkParameters().stream().filter(runsLink).toList()) {
+            update(store::compareAndSet,
+                    metadata -> SettingChanges.edit(metadata, draft -> draft.linkParameters().removeIf(runsLink)));
+            AuditLogger.logChange(LogEvent.LIMITS_SET, "src-delete-after", "deleted " + shovel);
+        }
     }
 
     /** Refuses all later changes, because the broker is stopping. */

@@ -167,6 +167,8 @@ final class BrokerRuntime {
      */
     void attach(EngineRuntime next, @Nullable Epoch epoch) {
         next.setParameterLinks(settings().current());
+        next.links().deleteCompleteShovelsWith(link -> CompletableFuture.runAsync(
+                () -> settings().deleteCompleteShovel(link), Thread.ofVirtual().name("sluicemq-shovel")::start));
         serving = next;
         metadata().setEpoch(epoch);
         if (!site.attach(next, epoch)) {

@@ -25,6 +25,9 @@ public interface LinkConsumerHandle extends ConsumerHandle {
      */
     void resolve(long highWaterMark, Callback<@Nullable Void> callback);
 
+    /** Returns the ready messages of the queue plus the unsettled ones of this consumer. */
+    void countBacklog(Callback<Long> callback);
+
     /** Withdraws or restores the demand of {@link LinkConsumerSpec#sources}. */
     void demand(boolean active);
 

@@ -19,6 +19,7 @@ import java.util.Map;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** RabbitMQ's parameters API, with the bodies that Terraform's provider sends. */
@@ -127,6 +128,81 @@ class LinkParametersTest extends LinkedBrokers {
             call(node, "DELETE", "parameters/shovel/%2F/s" + i, "", 204);
             call(node, "GET", "queues/%2F/" + own, "", 404);
         }
+    }
+
+    @ParameterizedTest
+    @CsvSource({"queue-length, 50, 50", "queue-length, 0, 0", "20, 50, 20", "0, 50, 0"})
+    void shouldMoveMessagesAndDeleteTheShovel(String deleteAfter, int length, int moved) throws Exception {
+        Node other = start("other", "");
+        Node node = start("a", HTTP);
+        List<Node> nodes = List.of(node, other);
+        List<String> uris = List.of("amqp://", "amqp://127.0.0.1:" + other.port());
+        for (int i = 0; i < 4; i++) {
+            Node source = nodes.get(i % 2).declare("from" + i);
+            Node target = nodes.get(i / 2).declare("to" + i);
+            source.publish("from" + i, 0, length);
+
+            putShovel(node, end("src", uris.get(i % 2), true, "from" + i),
+                    end("dest", uris.get(i / 2), true, "to" + i), deleteAfter, 201);
+
+            awaitNoShovel(node);
+            source.awaitReady("from" + i, length - moved);
+            target.awaitReady("to" + i, moved);
+            target.consume("to" + i, 10, true).awaitInOrder(moved);
+        }
+        eventually(() -> assertThat(call(node, "GET", "queues", "", 200)).doesNotContain("shovel-"));
+    }
+
+    @ParameterizedTest
+    @CsvSource({"false, false", "false, true", "true, false", "true, true"})
+    void shouldCompleteAShovelWhoseDestinationWasFull(boolean remoteSource, boolean restarts) throws Exception {
+        Node other =
+                start("other", "address-settings: [{match: to, max-size-messages: 20, address-full-policy: block}]")
+                        .declare("from", "to");
+        Node node = start("a", HTTP).declare("from");
+        String remote = "amqp://127.0.0.1:" + other.port();
+        (remoteSource ? other : node).publish("from", 0, 50);
+        putShovel(node, end("src", remoteSource ? remote : "amqp://", true, "from"), end("dest", remote, true, "to"),
+                "queue-length", 201);
+        other.awaitReady("to", 20);
+        if (restarts) {
+            node.broker.stop();
+            node = start("a", HTTP);
+        } else {
+            (remoteSource ? other : node).publish("from", 50, 55);
+        }
+        call(node, "GET", "parameters/shovel/%2F/once", "", 200);
+
+        Subscriber subscriber = other.consume("to", 10, true);
+
+        awaitNoShovel(node);
+        eventually(() -> assertThat(subscriber.received()).hasSameElementsAs(range(50)));
+        (remoteSource ? other : node).awaitReady("from", restarts ? 0 : 5);
+        node.broker.stop();
+        call(start("a", HTTP), "GET", "parameters/shovel/%2F/once", "", 404);
+    }
+
+    @Test
+    void shouldRefuseAnInvalidEndOfAShovel() throws Exception {
+        Node node = start("a", HTTP);
+        String from = end("src", "amqp://", false, "from");
+        String to = end("dest", "amqp://", true, "to");
+
+        assertThat(putShovel(node, from, to, "queue-length", 400)).contains("requires src-queue");
+        assertThat(putShovel(node, from, to, "-1", 400)).contains("expected never, queue-length or a number");
+    }
+
+    private static String putShovel(Node node, String from, String to, String deleteAfter, int status)
+            throws Exception {
+        return call(node, "PUT", "parameters/shovel/%2F/once",
+                "{'value': {%s, %s, 'src-prefetch-count': 7, 'src-delete-after': %s}}".formatted(from, to,
+                        deleteAfter.replace("queue-length", "'queue-length'")),
+                status);
+    }
+
+    private static void awaitNoShovel(Node node) {
+        eventually(() -> assertThat(node.broker.links()).isEmpty());
+        eventually(() -> call(node, "GET", "parameters/shovel/%2F/once", "", 404));
     }
 
     /** The middle queue of the shovel has no dead-letter address, and its prefetch is below the number of refusals. */

@@ -121,6 +121,22 @@ class ShardMoveTest {
     }
 
     @Test
+    void shouldLetAShovelDeleteItselfOnAShardWithoutTheCatalog() throws Exception {
+        start("", "a", "b");
+        succeed("move / b");
+        Channel channel = declare("b", "in", Map.of());
+        publish(channel, "in", PERSISTENT, "once");
+
+        assertThat(operator.send("PUT", "/api/parameters/shovel/%2F/once", """
+                {"value": {"src-uri": "amqp://", "src-queue": "in", "dest-uri": "amqp://", "dest-queue": "out",
+                 "src-delete-after": "queue-length"}}""").statusCode()).isEqualTo(201);
+
+        eventually(() -> assertThat(operator.send("GET", "/api/parameters/shovel/%2F/once", "").statusCode())
+                .isEqualTo(404));
+        assertThat(takeAll(channel, "out")).containsExactly("once");
+    }
+
+    @Test
     void shouldLetShovelsFollowEachOfTheirVirtualHosts() throws Exception {
         start("", "a", "b");
         succeed("move other a");

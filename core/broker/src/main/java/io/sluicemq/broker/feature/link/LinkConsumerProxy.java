@@ -74,6 +74,11 @@ final class LinkConsumerProxy implements LinkConsumerHandle, SessionLinkOperatio
     }
 
     @Override
+    public void countBacklog(Callback<Long> callback) {
+        request(callback, response -> response.done(queue.loop(), opened().backlog()));
+    }
+
+    @Override
     public void demand(boolean active) {
         proxy.run(loop, () -> opened().demand(active));
     }

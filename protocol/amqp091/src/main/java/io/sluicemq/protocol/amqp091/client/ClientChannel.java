@@ -54,6 +54,9 @@ public final class ClientChannel {
             return null;
         }
 
+        /** Reports the ready messages of a queue that was checked or declared. */
+        default void onQueueLength(long messages) {}
+
         /** Reports a change of {@link #isStopped}. */
         default void onFlowChanged() {}
 
@@ -299,6 +302,10 @@ public final class ClientChannel {
         } else if (incoming != null) {
             throw unexpected(method, MethodId.name(method) + " within a message");
         } else if (method == awaitedResponse && method != 0) {
+            if (method == MethodId.QUEUE_DECLARE_OK) {
+                arguments.text();
+                listener.onQueueLength(arguments.longUint());
+            }
             declaration = null;
             onResponse();
         } else {

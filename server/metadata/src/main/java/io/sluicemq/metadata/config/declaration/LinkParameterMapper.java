@@ -13,6 +13,7 @@ import io.sluicemq.api.link.LinkPolicy;
 import io.sluicemq.api.link.LinkTlsConfig;
 import io.sluicemq.api.link.LinkUrl;
 import io.sluicemq.api.link.ShovelOptions;
+import io.sluicemq.api.link.ShovelOptions.DeleteAfter;
 import io.sluicemq.api.topology.PublishDestination;
 import io.sluicemq.api.topology.TopologyOperations.BindingSpec;
 import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
@@ -157,27 +158,41 @@ public final class LinkParameterMapper {
     /** A link has a local queue at one end. A shovel that names no such queue gets its own. */
     private List<LinkConfig> shovel() {
         List.of("src-protocol", "dest-protocol").forEach(key -> accept(key, "amqp091"));
-        List.of("src-delete-after", "delete-after").forEach(key -> accept(key, "never"));
         ShovelEnd from = end("src");
         ShovelEnd to = end("dest");
+        DeleteAfter last = deleteAfter("src-delete-after", from, deleteAfter("delete-after", from, null));
         int prefetch = number("src-prefetch-count", number("prefetch-count", 1000, MAX_PREFETCH), MAX_PREFETCH);
         if (from.isLocal() && !from.queue.isEmpty()) {
             return List.of(link(from.virtualHost(), false, to, prefetch,
-                    new ShovelOptions(from.queue, false, null, from.arguments, to.arguments)));
+                    new ShovelOptions(from.queue, false, null, from.arguments, to.arguments, last)));
         } else if (!from.isLocal() && to.isLocal() && !to.queue.isEmpty()) {
             return List.of(link(to.virtualHost(), true, from, prefetch,
-                    new ShovelOptions(to.queue, false, null, to.arguments, from.arguments)));
+                    new ShovelOptions(to.queue, false, null, to.arguments, from.arguments, last)));
         }
         String own = "shovel-" + UUID.nameUUIDFromBytes(name().getBytes(UTF_8));
         Map<String, @Nullable Object> classic = Map.of(QueueSpec.TYPE, "classic");
         if (from.isLocal()) {
             var binding = new BindingSpec(from.exchange, own, false, from.key, Map.of());
             return List.of(link(from.virtualHost(), false, to, prefetch,
-                    new ShovelOptions(own, true, binding, classic, to.arguments)));
+                    new ShovelOptions(own, true, binding, classic, to.arguments, last)));
         }
         String host = to.isLocal() ? to.virtualHost() : parameter.virtualHost();
-        return List.of(link(host, false, to, prefetch, new ShovelOptions(own, true, null, classic, to.arguments)),
-                link(host, true, from, prefetch, new ShovelOptions(own, true, null, classic, from.arguments)));
+        return List.of(link(host, false, to, prefetch, new ShovelOptions(own, true, null, classic, to.arguments, last)),
+                link(host, true, from, prefetch, new ShovelOptions(own, true, null, classic, from.arguments, last)));
+    }
+
+    private @Nullable DeleteAfter deleteAfter(String key, ShovelEnd from, @Nullable DeleteAfter otherwise) {
+        String value = text(key);
+        if (value.isEmpty() || value.equals("never")) {
+            return otherwise;
+        }
+        UUID definition = UUID.nameUUIDFromBytes(new TreeMap<>(parameter.value()).toString().getBytes(UTF_8));
+        if (value.equals("queue-length")) {
+            require(!from.queue.isEmpty(), "invalid " + key + ": queue-length requires src-queue");
+            return new DeleteAfter(DeleteAfter.QUEUE_LENGTH, definition);
+        }
+        require(value.matches("\\d{1,18}"), "invalid " + key + ": expected never, queue-length or a number");
+        return new DeleteAfter(Long.parseLong(value), definition);
     }
 
     private LinkConfig link(String host, boolean pulls, ShovelEnd other, int prefetch, ShovelOptions options) {

@@ -110,6 +110,11 @@ public final class LinkConsumer {
         consumer.pause(waits ? ConsumerHandle.PauseReason.REQUESTED : pause);
     }
 
+    /** See {@link io.sluicemq.api.link.LinkConsumerHandle#countBacklog}. */
+    public long backlog() {
+        return (long) links.queue().ready().size() + unsettled.size();
+    }
+
     public void demand(boolean active) {
         consumer.setDemand(active);
         links.rescan();
