@@ -45,6 +45,11 @@ public enum LogEvent {
             "A policy in the configuration overrides a stored policy with the same name. The stored policy applies"
                     + " again if the configured one is removed.",
             "Rename the configured policy, or remove it, reload and delete the stored policy."),
+    POLICY_KEY_IGNORED(1122, Level.WARN,
+            "A policy matches a queue on which one of its keys has no effect. Only the first such queue"
+                    + " is logged for each key and reason.",
+            "Run `sluicemq policy explain QUEUE`. Change the queue if it needs the key, or else narrow"
+                    + " the pattern."),
     CERTIFICATE_RENEWED(1201, Level.INFO,
             "A listener or the HTTP server loaded a new TLS certificate for new connections.", "None."),
     CERTIFICATE_EXPIRING(1202, Level.WARN,

@@ -74,15 +74,18 @@ record EffectiveSettingsReport(AddressSettings settings, Map<String, Map<String,
         return of(settings.ruleOfTopic(topic), DEFAULTS, _ -> false);
     }
 
-    List<EffectiveSetting> ofQueue(String virtualHost, QueueSpec queue) {
-        QueueSettings resolved;
+    QueueSettings resolve(String virtualHost, QueueSpec queue) {
         try {
             // No setting depends on the selector, so it is not parsed.
             QueueOptions declared = QueueOptions.parse(queue, virtualHost, _ -> null);
-            resolved = new QueueSettings(settings, virtualHost, queue, declared);
+            return new QueueSettings(settings, virtualHost, queue, declared);
         } catch (QueueOptions.InvalidQueueArgumentException e) {
             throw new IllegalStateException("an existing queue has an invalid argument", e);
         }
+    }
+
+    List<EffectiveSetting> ofQueue(String virtualHost, QueueSpec queue) {
+        QueueSettings resolved = resolve(virtualHost, queue);
         Map<ConfigEntry, String> defaults = new HashMap<>(DEFAULTS);
         if (resolved.usesDefaultDeadLetterQueue()) {
             defaults.put(DEAD_LETTER_ADDRESS, QueueOptions.DEFAULT_DEAD_LETTER_QUEUE);

@@ -7,6 +7,7 @@ import io.sluicemq.api.admin.LinkParameter;
 import io.sluicemq.api.admin.PolicyDefinition;
 import io.sluicemq.api.admin.ProvisioningAdmin;
 import io.sluicemq.api.admin.ProvisioningAdmin.SettingDefinitions;
+import io.sluicemq.api.admin.QueueDescriptor;
 import io.sluicemq.api.admin.TopologyDeclarations;
 import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
 import io.sluicemq.base.AuditLogger;
@@ -34,16 +35,20 @@ public record LocalProvisioningAdmin(MetadataService settings) implements Provis
     }
 
     @Override
-    public AppliedPolicies policiesOf(String virtualHost, QueueSpec queue) {
-        return applied(of(virtualHost).of(queue));
+    public AppliedPolicies policiesOf(QueueDescriptor queue) {
+        List<AddressPolicy> policies = of(queue.virtualHost()).of(queue.spec());
+        boolean owned = !queue.owner().isEmpty() || queue.user() != null;
+        return applied(policies, policies.isEmpty()
+                ? Map.of()
+                : report().resolve(queue.virtualHost(), queue.spec()).ignoredPolicyKeys(owned));
     }
 
     @Override
     public AppliedPolicies policiesOfExchange(String virtualHost, String exchange) {
-        return applied(of(virtualHost).ofExchange(exchange));
+        return applied(of(virtualHost).ofExchange(exchange), Map.of());
     }
 
-    private static AppliedPolicies applied(List<AddressPolicy> policies) {
+    private static AppliedPolicies applied(List<AddressPolicy> policies, Map<String, String> ignoredKeys) {
         Map<Boolean, String> names = new HashMap<>();
         Map<String, Object> definition = new TreeMap<>();
         for (AddressPolicy each : policies.reversed()) {
@@ -51,7 +56,7 @@ public record LocalProvisioningAdmin(MetadataService settings) implements Provis
             each.source().definition()
                     .forEach((key, value) -> definition.merge(key, value, VirtualHostPolicies::stricter));
         }
-        return new AppliedPolicies(names.get(false), names.get(true), definition);
+        return new AppliedPolicies(names.get(false), names.get(true), definition, ignoredKeys);
     }
 
     @Override

@@ -179,7 +179,8 @@ class LargeQueueListingIT {
                         }),
                 "provisioning", Proxy.newProxyInstance(
                         ProvisioningAdmin.class.getClassLoader(), new Class<?>[] {ProvisioningAdmin.class},
-                        (proxy, method, arguments) -> new ProvisioningAdmin.AppliedPolicies(null, null, Map.of())),
+                        (proxy, method, arguments) -> new ProvisioningAdmin.AppliedPolicies(null, null, Map.of(),
+                                Map.of())),
                 "links", Proxy.newProxyInstance(
                         LinkAdmin.class.getClassLoader(), new Class<?>[] {LinkAdmin.class},
                         (proxy, method, arguments) -> CompletableFuture.completedFuture(List.of())),

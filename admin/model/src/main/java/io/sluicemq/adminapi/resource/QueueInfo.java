@@ -13,6 +13,7 @@ import tools.jackson.databind.node.ObjectNode;
  * @param stream null unless the queue is a stream
  * @param fairness null unless the queue is fair
  * @param owner the connection of an exclusive queue
+ * @param ignoredPolicyKeys the keys of its policies that have no effect on it, each with the reason
  * @param memory the bytes of the messages in memory
  * @param removedMessages by the reason for their removal
  */
@@ -21,7 +22,8 @@ public record QueueInfo(
         String node, boolean durable,
         boolean autoDelete, boolean exclusive, @Nullable String owner, boolean autoCreated,
         @Nullable String subscription, ObjectNode arguments, List<String> problems, @Nullable String policy,
-        @Nullable String operatorPolicy, ObjectNode effectivePolicyDefinition, String state, boolean paused,
+        @Nullable String operatorPolicy, ObjectNode effectivePolicyDefinition, Map<String, String> ignoredPolicyKeys,
+        String state, boolean paused,
         long consumers, long messages, long messagesReady, long messagesUnacknowledged, long messagesDelayed,
         long messagesDeferred, long messagesDlx, long messageBytes, long messageBytesReady,
         long messageBytesUnacknowledged, long messagesRam, long memory, long messagesPagedOut,

@@ -31,12 +31,13 @@ public interface ProvisioningAdmin {
     }
 
     /** The policies that apply to a resource, and their combined definition. */
-    record AppliedPolicies(@Nullable String policy, @Nullable String operatorPolicy, Map<String, Object> definition) {}
+    record AppliedPolicies(@Nullable String policy, @Nullable String operatorPolicy, Map<String, Object> definition,
+            Map<String, String> ignoredKeys) {}
 
     /** Returns a virtual host's configured and stored policies and operator policies, highest priority first. */
     List<PolicyDefinition> policies(String virtualHost);
 
-    AppliedPolicies policiesOf(String virtualHost, QueueSpec queue);
+    AppliedPolicies policiesOf(QueueDescriptor queue);
 
     AppliedPolicies policiesOfExchange(String virtualHost, String exchange);
 

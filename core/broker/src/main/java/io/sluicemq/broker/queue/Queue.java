@@ -129,6 +129,9 @@ public final class Queue implements MessageContainer {
         QueueSettings resolved =
                 new QueueSettings(settings, parts.account().virtualHost(), spec(), definition.options());
         parts.setOptions(resolved.options());
+        resolved.ignoredPolicyKeys(owner() != null)
+                .forEach((key, reason) -> settings.policiesOf(parts.account().virtualHost())
+                        .warnOfIgnoredKey(parts.account().virtualHost(), name(), key, reason));
         parts.expiryTimer().setAutoDeleteMillis(resolved.autoDeleteMillis());
         parts.consumerTimeouts().configure(resolved.consumerTimeoutMillis());
         consumers().setWindowBytes(resolved.consumerWindowBytes());

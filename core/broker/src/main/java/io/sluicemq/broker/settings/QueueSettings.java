@@ -10,13 +10,17 @@ import static io.sluicemq.broker.settings.AddressConfigKeys.EXPIRY_ADDRESS;
 import static io.sluicemq.broker.settings.AddressConfigKeys.MAX_DELIVERY_ATTEMPTS;
 import static io.sluicemq.broker.settings.AddressConfigKeys.NON_DURABLE_LIMIT;
 
+import io.sluicemq.api.admin.LinkParameter;
 import io.sluicemq.api.topology.DeadLetterSettings;
 import io.sluicemq.api.topology.Ownership;
 import io.sluicemq.api.topology.QueueKind;
+import io.sluicemq.api.topology.QueueOperation;
+import io.sluicemq.api.topology.RoutingType;
 import io.sluicemq.api.topology.TopologyOperations;
 import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
 import io.sluicemq.base.option.ConfigEntry;
 import io.sluicemq.base.option.Option;
+import io.sluicemq.broker.settings.compatibility.CompatibilityEntry;
 import io.sluicemq.broker.settings.compatibility.CompatibilityEntry.Precedence;
 import io.sluicemq.broker.settings.compatibility.CompatibilityEntry.Target;
 import io.sluicemq.broker.settings.compatibility.CompatibilityTable;
@@ -29,6 +33,7 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -71,6 +76,8 @@ public final class QueueSettings {
     private final Map<String, @Nullable Object> arguments;
     /** The sources of the arguments that the queue was not declared with. */
     private final Map<String, Source> sources = new HashMap<>();
+    private final QueueSpec queue;
+    private final List<AddressPolicy> policies;
     private final AddressRule rule;
     private final QueueOptions options;
     private final long autoDeleteMillis;
@@ -81,7 +88,9 @@ public final class QueueSettings {
         this.arguments = new HashMap<>(queue.arguments());
         this.rule = settings.ruleOf(queue);
         DeadLetterSettings deadLetters = rule.deadLetterSettings();
-        addPolicies(settings.policiesOf(virtualHost).of(queue), Target.ofQueueType(queue.type()));
+        this.queue = queue;
+        this.policies = settings.policiesOf(virtualHost).of(queue);
+        addPolicies(policies, Target.ofQueueType(queue.type()));
         boolean mayDeadLetter = queue.kind().disposal() == QueueKind.Disposal.DEAD_LETTER;
         if (mayDeadLetter) {
             addDeadLetterTargets(deadLetters);
@@ -251,6 +260,50 @@ public final class QueueSettings {
     /** Returns the declared arguments with those of policies, address settings and defaults. */
     public Map<String, @Nullable Object> arguments() {
         return Collections.unmodifiableMap(arguments);
+    }
+
+    /**
+     * Returns the keys of the queue's policies that have no effect on it, each with the reason. It omits the keys that
+     * have no effect on any queue, and those that another value overrides.
+     *
+     * @param owned whether the queue belongs to a connection or a subscriber
+     */
+    public Map<String, String> ignoredPolicyKeys(boolean owned) {
+        Map<String, String> ignored = new TreeMap<>();
+        for (AddressPolicy policy : policies) {
+            for (String key : policy.source().definition().keySet()) {
+                if (whyIgnored(policy, key, owned) instanceof String reason) {
+                    ignored.put(key, reason);
+                }
+            }
+        }
+        return ignored;
+    }
+
+    private @Nullable String whyIgnored(AddressPolicy policy, String key, boolean owned) {
+        CompatibilityEntry.Kind kind = CompatibilityEntry.Kind.POLICY_KEY;
+        String argument = CompatibilityTable.argumentOf(key);
+        if (CompatibilityTable.named(kind, key).stream()
+                .allMatch(each -> each.unneeded() || each.isRefused() || each.target() == Target.EXCHANGE)) {
+            return null;
+        } else if (CompatibilityTable.find(kind, key, Target.ofQueueType(queue.type())) == null) {
+            return "it does not apply to the queue type " + queue.type();
+        } else if (key.startsWith(LinkParameter.UPSTREAM)) {
+            return owned || queue.routingType() != RoutingType.ANYCAST || !queue.kind().allows(QueueOperation.TRANSFER)
+                    ? "exclusive queues, temporary queues and subscriptions are not federated"
+                    : null;
+        } else if (!policy.arguments().containsKey(argument) || sourceOf(argument)
+                .filter(source -> !argument.equals(DEAD_LETTER_KEY) || source.origin() != Origin.ADDRESS_SETTINGS)
+                .isPresent()) {
+            return null;
+        } else if (argument.equals(DEAD_LETTER_KEY)) {
+            return "the queue has no dead-letter exchange";
+        } else if (FairnessOptions.conflictIn(options) instanceof String other) {
+            return "it does not combine with " + other;
+        }
+        return argument.equals(FairnessOptions.IN_FLIGHT_ARGUMENT)
+                ? "the queue has no fairness key"
+                : "it does not apply to this kind of queue";
     }
 
     /** Returns whether dead letters go to {@link QueueOptions#DEFAULT_DEAD_LETTER_QUEUE} because nothing is set. */

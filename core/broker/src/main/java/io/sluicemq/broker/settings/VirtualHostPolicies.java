@@ -2,18 +2,28 @@ package io.sluicemq.broker.settings;
 
 import io.sluicemq.api.admin.VirtualHostMetadata;
 import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
+import io.sluicemq.base.LogEvent;
+import io.sluicemq.base.LogSanitizer;
+import io.sluicemq.base.PerNameCounter;
 import io.sluicemq.base.SnapshotRef;
 import java.util.Comparator;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
  * The address settings that one virtual host has in RabbitMQ's form. They act as arguments of the matching queues and
- * exchanges. Thread-safe, and immutable apart from a cache of its results.
+ * exchanges. Thread-safe, and immutable apart from its cached results and logged warnings.
  */
 public final class VirtualHostPolicies {
 
     public static final VirtualHostPolicies NONE = new VirtualHostPolicies(List.of(), VirtualHostMetadata.CLASSIC);
+
+    private static final Logger LOG = LoggerFactory.getLogger(VirtualHostPolicies.class);
+
+    /** The keys and reasons that were logged. The table of compatibility bounds them. */
+    private final PerNameCounter warnings = new PerNameCounter();
 
     private final List<AddressPolicy> policies;
     private final String defaultQueueType;
@@ -59,6 +69,14 @@ public final class VirtualHostPolicies {
     public @Nullable String alternateOf(String exchange) {
         List<AddressPolicy> found = ofExchange(exchange);
         return found.isEmpty() ? null : (String) found.getFirst().arguments().get("alternate-exchange");
+    }
+
+    /** Logs only the first queue for each key and reason, because reply queues can be declared at any rate. */
+    public void warnOfIgnoredKey(String virtualHost, String queue, String key, String reason) {
+        if (warnings.tryAcquire(key + " " + reason, 1)) {
+            LogEvent.POLICY_KEY_IGNORED.log(LOG, "Policy key '{}' has no effect on queue '{}' in vhost '{}': {}", key,
+                    LogSanitizer.sanitize(queue), virtualHost, reason);
+        }
     }
 
     /** Returns the lower of two numbers, of which a negative one is unlimited, or else the preferred value. */

@@ -205,6 +205,34 @@ class LinkParametersTest extends LinkedBrokers {
         eventually(() -> call(node, "GET", "parameters/shovel/%2F/once", "", 404));
     }
 
+    @Test
+    void shouldReportThePolicyKeysThatHaveNoEffectOnAQueue() throws Exception {
+        Node node = start("a", HTTP).declare("plain");
+        call(node, "PUT", "policies/%2F/all", """
+                {'pattern': '', 'definition': {'federation-upstream-set': 'all', 'fairness-key': 'tenant',
+                 'alternate-exchange': 'other', 'max-length-bytes': 1000000}}""", 201);
+        call(node, "PUT", "policies/%2F/partial", """
+                {'pattern': 'partial', 'priority': 1,
+                 'definition': {'max-in-flight-per-key': 1, 'dead-letter-routing-key': 'dead'}}""", 201);
+        node.declare("partial").channel.queueDeclare("reply", false, true, true, null);
+        node.channel.queueDeclare("latest", true, false, false, Map.of("x-last-value-key", "id"));
+        node.channel.queueDeclare("log", true, false, false, Map.of("x-queue-type", "stream"));
+
+        assertThat(call(node, "GET", "queues?columns=name,ignored_policy_keys", "", 200))
+                .isEqualToIgnoringWhitespace("""
+                        [{"name": "latest", "ignored_policy_keys": {
+                           "fairness-key": "it does not combine with x-last-value-key"}},
+                         {"name": "log", "ignored_policy_keys": {
+                           "fairness-key": "it does not apply to the queue type stream",
+                           "federation-upstream-set": "it does not apply to the queue type stream"}},
+                         {"name": "partial", "ignored_policy_keys": {
+                           "dead-letter-routing-key": "the queue has no dead-letter exchange",
+                           "max-in-flight-per-key": "the queue has no fairness key"}},
+                         {"name": "plain", "ignored_policy_keys": {}},
+                         {"name": "reply", "ignored_policy_keys": {"federation-upstream-set":
+                           "exclusive queues, temporary queues and subscriptions are not federated"}}]""");
+    }
+
     /** The middle queue of the shovel has no dead-letter address, and its prefetch is below the number of refusals. */
     @Test
     void shouldShovelPastMessagesThatTheDestinationRefuses() throws Exception {

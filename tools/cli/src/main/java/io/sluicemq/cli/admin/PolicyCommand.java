@@ -210,7 +210,7 @@ public final class PolicyCommand extends CommandGroup {
     static final class Explain extends BrokerCommand {
         private record Explanation(
                 @Nullable String policy, @Nullable String operatorPolicy, ObjectNode effectivePolicyDefinition,
-                List<SettingInfo> settings) {}
+                Map<String, String> ignoredPolicyKeys, List<SettingInfo> settings) {}
 
         @Parameters(paramLabel = "QUEUE", description = "Queue name.")
         private String queue;
@@ -227,7 +227,7 @@ public final class PolicyCommand extends CommandGroup {
                         .toList();
                 Explanation found =
                         new Explanation(info.policy(), info.operatorPolicy(), info.effectivePolicyDefinition(),
-                                settings);
+                                info.ignoredPolicyKeys(), settings);
                 output.print(found, () -> lines(found));
                 return 0;
             });
@@ -238,6 +238,7 @@ public final class PolicyCommand extends CommandGroup {
                     "Policy:          " + Objects.requireNonNullElse(found.policy, "none applies"),
                     "Operator policy: " + Objects.requireNonNullElse(found.operatorPolicy, "none applies"),
                     "Definition:      " + CellFormat.text(found.effectivePolicyDefinition)));
+            found.ignoredPolicyKeys.forEach((key, reason) -> lines.add("Ignored:         " + key + ": " + reason));
             if (found.policy == null) {
                 lines.add("A policy whose pattern matches is skipped if the queue's type lacks one of its keys.");
             }

@@ -52,7 +52,7 @@ public record QueueHttpRoutes(BrokerAdmin broker, BrokerSnapshotCache snapshots,
 
     private static final String ONE = "/api/queues/{vhost}/{name}";
     private static final ProvisioningAdmin.AppliedPolicies NO_POLICIES =
-            new ProvisioningAdmin.AppliedPolicies(null, null, Map.of());
+            new ProvisioningAdmin.AppliedPolicies(null, null, Map.of(), Map.of());
 
     /** Sort keys that are available without querying the queue's event loop. */
     private static final ListPaginator<QueueDescriptor> BY_DEFINITION = new ListPaginator<QueueDescriptor>(
@@ -134,7 +134,8 @@ public record QueueHttpRoutes(BrokerAdmin broker, BrokerSnapshotCache snapshots,
         // Monitoring tools request a few columns of many queues, and the policies and the verdict are the expensive parts.
         ColumnSelection columns = call.part() == null ? ColumnSelection.of(call) : ColumnSelection.ALL;
         boolean policies =
-                Stream.of("policy", "operator_policy", "effective_policy_definition").anyMatch(columns::includes);
+                Stream.of("policy", "operator_policy", "effective_policy_definition", "ignored_policy_keys")
+                        .anyMatch(columns::includes);
         Function<QueueView, List<String>> problems =
                 columns.includes("problems") ? QueueHealth.of(call, snapshots, server)::problemsOf : _ -> List.of();
         Function<QueueView, QueueInfo> row =
@@ -192,7 +193,8 @@ public record QueueHttpRoutes(BrokerAdmin broker, BrokerSnapshotCache snapshots,
                 spec.durable(), spec.autoDelete(), spec.exclusive(), owner(call, descriptor),
                 spec.arguments().containsKey(QueueSpec.AUTO_CREATED), descriptor.describeSubscription(),
                 QueueArguments.json(call, descriptor), problems, policies.policy(),
-                policies.operatorPolicy(), ApiJson.map(policies.definition()), queue.state(), queue.paused(),
+                policies.operatorPolicy(), ApiJson.map(policies.definition()), policies.ignoredKeys(),
+                queue.state(), queue.paused(),
                 queue.consumers(), queue.dueMessages(), queue.readyMessages(), queue.unsettledMessages(),
                 queue.delayedMessages(), queue.deferredMessages(), queue.pendingDeadLetters(), queue.bytes(),
                 queue.readyBytes(), queue.unsettledBytes(), queue.residentMessages(), queue.residentBytes(),
@@ -213,7 +215,7 @@ public record QueueHttpRoutes(BrokerAdmin broker, BrokerSnapshotCache snapshots,
     }
 
     private ProvisioningAdmin.AppliedPolicies policiesOf(QueueView queue) {
-        return server.provisioning().policiesOf(queue.descriptor().virtualHost(), queue.descriptor().spec());
+        return server.provisioning().policiesOf(queue.descriptor());
     }
 
     private static QueueInfo.@Nullable StreamOffsets offsets(QueueView queue) {

@@ -80,6 +80,8 @@ export const queue = definePage({
                 panel('Details', detailList([
                     ['Type', queueType(info)],
                     ['Virtual host', info.vhost],
+                    Object.keys(info.ignored_policy_keys).length > 0 && ['Ignored policy keys',
+                        Object.entries(info.ignored_policy_keys).map(([key, reason]) => key + ': ' + reason).join('; ')],
                     backlog && incidents.length === 0 && ['Why messages wait', backlog.evidence],
                     info.stream && ['First offset', f.count(info.stream.first_offset)],
                     info.stream && ['Next offset', f.count(info.stream.next_offset)],
