@@ -181,6 +181,8 @@ def check_health_check(workspace):
     times = broker.execute("bash", "-c", "TIMEFORMAT='%U %S'; time for i in {1..20}; do rabbitmq-diagnostics -q ping; done").stderr
     millis = sum(map(float, times.split())) * 1000 / 20
     check(f"a health check takes {millis:.0f} ms of CPU time", millis < 100)
+    check("wget finds the static pages", broker.execute(
+        "wget", "--spider", *(f"http://localhost:15672/{path}" for path in ("", "api", "api/index.html", "cli/"))).returncode == 0)
     check("a check for a closed port fails", broker.execute("rabbitmq-diagnostics", "check_port_listener", "1883").returncode == 69)
     refused = broker.execute("rabbitmqctl", "join_cluster", "rabbit@other")
     check("another command is refused by name", refused.returncode == 64 and "join_cluster is not supported" in refused.stderr, refused)

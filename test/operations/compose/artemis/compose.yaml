@@ -7,4 +7,4 @@ services:
       ARTEMIS_PASSWORD: secret
       EXTRA_ARGS: --http-host 0.0.0.0 --relax-jolokia --no-autotune
     healthcheck:
-      test: ["CMD", "curl", "-f", "http://localhost:8161"]
+      test: curl -f http://localhost:8161 && wget -q --spider http://localhost:8161/console/

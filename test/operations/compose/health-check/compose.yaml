@@ -16,5 +16,6 @@ services:
     command:
       - |
         admin="rabbitmqadmin --host rabbitmq --username guest --password guest"
+        $$admin declare vhost name=shop
         $$admin declare queue --name jobs --type quorum --durable true
         $$admin bindings declare --source amq.direct --destination-type queue --destination jobs --routing-key job

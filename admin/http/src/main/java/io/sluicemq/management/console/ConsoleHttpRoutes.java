@@ -9,6 +9,7 @@ import io.sluicemq.management.http.route.HttpRoute;
 import io.sluicemq.management.http.route.RouteBuilder;
 import io.sluicemq.management.http.route.RouteContent;
 import java.net.URI;
+import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -79,6 +80,14 @@ public final class ConsoleHttpRoutes {
 
     static final String INDEX = "index.html";
 
+    private static final String LINK_PAGE = """
+            <!doctype html>
+            <html lang="en">
+            <title>SluiceMQ</title>
+            <p>This is SluiceMQ. Open its <a href="/">console</a>.</p>
+            </html>
+            """;
+
     /** Allows only same-origin resources; forbids inline scripts, inline styles and string-to-markup conversion. */
     private static final String CONTENT_SECURITY_POLICY =
             "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self';"
@@ -100,6 +109,13 @@ public final class ConsoleHttpRoutes {
         HttpRoute parameters = open("/console/oauth2", "The parameters of the console's OAuth 2 login")
                 .returns(ObjectNode.class, _ -> login.get().map(ConsoleHttpRoutes::toJson).orElseGet(ApiJson::object));
         List<HttpRoute> routes = new ArrayList<>(List.of(page, parameters));
+        // Health checks request the static pages of RabbitMQ and Artemis, which need no login.
+        for (String path : List.of("/api", "/api/index.html", "/cli", "/cli/index.html", "/console")) {
+            routes.add(open(path, "Leads to the web console").responds(
+                    _ -> new ApiResponse(200, index.contentType(), LINK_PAGE.getBytes(StandardCharsets.UTF_8),
+                            Map.of("Content-Security-Policy", CONTENT_SECURITY_POLICY.formatted(""))),
+                    RouteContent.other(index.contentType())));
+        }
         FILES.forEach(name -> routes.add(serve(name, StaticFile.read(name))));
         LIBRARIES.forEach((name, file) -> routes.add(serve(name, file)));
         return List.copyOf(routes);

@@ -201,9 +201,18 @@ class FlowMapTest {
     }
 
     @Test
+    void shouldServeThePagesThatHealthChecksRequest() {
+        for (String path : List.of("/api", "/api/index.html", "/cli/", "/console", "/console/")) {
+            HttpResponse<String> response = get(path);
+            assertThat(response.statusCode()).as(path).isEqualTo(200);
+            assertThat(response.body()).as(path).contains("This is SluiceMQ").doesNotContain("app.js");
+        }
+    }
+
+    @Test
     void shouldServeNothingElse() {
         for (String path : List.of(
-                "/console/", "/console", "/index.html", "/console/Console.class", "/console/StaticFile.class",
+                "/index.html", "/console/Console.class", "/console/StaticFile.class",
                 "/console/%2e%2e/http/HttpApi.class", "/console/..%2fhttp%2fHttpApi.class", "/console/pages%2fflow.js",
                 "/console//app.js", "/console/%2fetc%2fpasswd", "/..%2f..%2fetc%2fpasswd", "/console/app.js%00.css")) {
             HttpResponse<String> response = get(path);
