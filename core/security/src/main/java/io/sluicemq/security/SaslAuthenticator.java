@@ -146,6 +146,20 @@ public final class SaslAuthenticator implements Authenticator, AutoCloseable {
 
     @Override
     public List<String> mechanisms(Peer peer) {
+        List<String> accepted = acceptedMechanisms(peer);
+        // py-amqp and Qpid JMS prefer EXTERNAL to their password, so it is not offered by default if it must fail.
+        return accepted.contains("EXTERNAL") && peer.policy().mechanisms().isEmpty()
+                && !new SaslExternalMechanism(users, peer).namesUser()
+                        ? accepted.stream().filter(each -> !each.equals("EXTERNAL")).toList()
+                        : accepted;
+    }
+
+    @Override
+    public boolean accepts(String mechanism, Peer peer) {
+        return acceptedMechanisms(peer).contains(mechanism);
+    }
+
+    private List<String> acceptedMechanisms(Peer peer) {
         if (peer.policy().ignoresCredentials()) {
             return List.of("PLAIN", "AMQPLAIN", "ANONYMOUS"); // with SCRAM, the broker must prove that it knows the password
         }
@@ -191,7 +205,7 @@ public final class SaslAuthenticator implements Authenticator, AutoCloseable {
     }
 
     private SaslMechanism mechanism(String name, Peer peer) {
-        if (!mechanisms(peer).contains(name)) {
+        if (!accepts(name, peer)) {
             return response -> {
                 throw name.equals("ANONYMOUS")
                         ? AuthenticationException.missingCredentials()

@@ -36,6 +36,15 @@ record SaslExternalMechanism(SnapshotRef<UserAccountsSnapshot> users, Peer peer)
         return AuthenticationResult.success(user.admit(peer));
     }
 
+    boolean namesUser() {
+        try {
+            return users.get().find(commonName(Objects.requireNonNull(peer.certificate()))) instanceof User user
+                    && !user.isShard();
+        } catch (AuthenticationException noCommonName) {
+            return false;
+        }
+    }
+
     private static String commonName(X500Principal subject) {
         List<String> names = new ArrayList<>();
         try {

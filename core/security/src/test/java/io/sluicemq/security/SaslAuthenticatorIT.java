@@ -292,6 +292,9 @@ class SaslAuthenticatorIT {
     void shouldOfferExternalFirstToPeersWithACertificateOnly() {
         assertThat(authenticator.mechanisms(certified("CN=jürgen"))).startsWith("EXTERNAL").contains("PLAIN");
         assertThat(authenticator.mechanisms(REMOTE)).doesNotContain("EXTERNAL");
+        for (String subject : List.of("CN=nobody", "O=jürgen")) {
+            assertThat(authenticator.mechanisms(certified(subject))).contains("PLAIN").doesNotContain("EXTERNAL");
+        }
         assertRefused(login("EXTERNAL", new byte[0], REMOTE), "the SASL mechanism was not offered");
     }
 

@@ -12,6 +12,11 @@ public interface Authenticator {
     /** Returns the mechanisms available to this peer, in order of preference. Only AMQP 0-9-1 offers AMQPLAIN. */
     List<String> mechanisms(Peer peer);
 
+    /** Returns whether a login with this mechanism is evaluated, even if it is not offered because it would fail. */
+    default boolean accepts(String mechanism, Peer peer) {
+        return mechanisms(peer).contains(mechanism);
+    }
+
     /** Starts a SASL exchange. If {@code mechanism} was not offered, the first response is rejected. */
     SaslExchange begin(String mechanism, Peer peer, Loop loop);
 

@@ -130,7 +130,8 @@ class TlsInteropTest {
     @Test
     void shouldRejectUnknownAndMissingCertificates() {
         try (var log = new LogCapture()) {
-            assertThatThrownBy(() -> external("nobody").newConnection()).hasMessageContaining("EXTERNAL");
+            assertThatThrownBy(() -> external("nobody").newConnection())
+                    .hasMessageContaining("No compatible authentication mechanism");
             assertThatThrownBy(() -> external(null).newConnection()).isInstanceOf(IOException.class);
             assertThat(log.withTrace()).isEmpty();
         }

@@ -171,7 +171,8 @@ public final class LoginSequence {
             }
         };
         if ((name == null || name.isEmpty()) && (password == null || !ExternalLogin.isToken(password))) {
-            begin(mechanisms().contains("EXTERNAL") ? "EXTERNAL" : "ANONYMOUS", new byte[0], listener);
+            begin(authenticator.accepts("EXTERNAL", connection.transport().peer()) ? "EXTERNAL" : "ANONYMOUS",
+                    new byte[0], listener);
         } else {
             String response = "\0" + (name == null ? "" : name) + "\0" + (password == null ? "" : password);
             begin("PLAIN", response.getBytes(StandardCharsets.UTF_8), listener);
