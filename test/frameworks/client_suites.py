@@ -125,7 +125,7 @@ def celery(environment):
     modules = [f"{{source}}/t/integration/test_{name}.py" for name in ("canvas", "inspect", "security", "tasks")]
     Suite("celery", ["-p", "celery.contrib.pytest", *modules], 200).run(
         environment, TEST_BROKER=f"pyamqp://127.0.0.1:{environment.port}", TEST_BACKEND=f"redis://127.0.0.1:{port}",
-        REDIS_HOST="127.0.0.1", REDIS_PORT=str(port), C_FORCE_ROOT="1")
+        REDIS_HOST="127.0.0.1", REDIS_PORT=str(port), C_FORCE_ROOT="1", WORKER_LOGLEVEL="INFO")
 
 
 def oslo_messaging(environment):
