@@ -82,7 +82,7 @@ jobs:
           distribution: temurin
           java-version: "25"
       - uses: mamba-org/setup-micromamba@v2
-        if: matrix.stage == 'kubernetes' || matrix.stage == 'differential-wire' || matrix.stage == 'extended' || matrix.stage == 'rabbitmq-links'
+        if: matrix.stage == 'kubernetes' || startsWith(matrix.stage, 'differential-') || matrix.stage == 'extended' || matrix.stage == 'rabbitmq-links'
       - run: git config --global --add safe.directory "$PWD" && .ci/run release --scale 4 --only ${{ matrix.stage }}
       - uses: actions/upload-artifact@v4
         if: always()

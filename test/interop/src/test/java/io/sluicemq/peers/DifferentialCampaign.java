@@ -46,10 +46,11 @@ public final class DifferentialCampaign implements Callable<Integer> {
 
     /** Programs leave their queues behind, so the brokers are replaced after this many. */
     private static final int PROGRAMS_PER_BROKER = 250;
-    private static final int PROGRAMS_PER_PROGRESS_LINE = 100;
+    private static final int PROGRAMS_PER_PROGRESS_LINE = 50;
     private static final AtomicLong RUNS = new AtomicLong();
     private static final List<Enum<?>> ALL_CLIENTS =
-            Stream.<Enum<?>>concat(Stream.of(ComparedClient.values()), Stream.of(WireClient.values())).toList();
+            Stream.<Enum<?>[]>of(ComparedClient.values(), WireClient.values(), RabbitMqSurface.values())
+                    .<Enum<?>>flatMap(Stream::of).toList();
 
     @Option(names = "--clients", paramLabel = "CLIENT", split = ",", type = Enum.class,
             description = "The clients to compare.")
@@ -98,10 +99,13 @@ public final class DifferentialCampaign implements Callable<Integer> {
         boolean passed = true;
         for (Enum<?> client : clients) {
             Tally tally = new Tally(new ConcurrentSkipListMap<>(), new AtomicInteger());
-            if (!(client instanceof WireClient wire)) {
-                compare((ComparedClient) client, tally);
-            } else if (wire.broker.install(wire.broker.defaultPrefix())) {
+            if (client instanceof ComparedClient jms) {
+                compare(jms, tally);
+            } else if (client instanceof WireClient wire && wire.broker.install(wire.broker.defaultPrefix())) {
                 compare(wire, tally);
+            } else if (client instanceof RabbitMqSurface surface
+                    && CondaPackage.RABBITMQ.install(CondaPackage.RABBITMQ.defaultPrefix())) {
+                compare(surface, tally);
             } else {
                 return 2;
             }
@@ -126,6 +130,12 @@ public final class DifferentialCampaign implements Callable<Integer> {
             }
         }
 
+        void printProgress(int done) {
+            if (done % PROGRAMS_PER_PROGRESS_LINE == 0) {
+                System.out.printf("%d programs: %d failures, %d inconclusive%n", done, failures.get(), inconclusive());
+            }
+        }
+
         int inconclusive() {
             return verdicts.getOrDefault(Verdict.PEER_FAILED.name(), 0)
                     + verdicts.getOrDefault(Verdict.TIMING.name(), 0);
@@ -139,14 +149,23 @@ public final class DifferentialCampaign implements Callable<Integer> {
                     LongStream.range(firstSeed, firstSeed + programs).boxed().toList(), threads,
                     Duration.ofSeconds(timeoutSeconds), (seed, comparison, result) -> {
                         count(comparison, WireClient.RABBITMQ, seed, tally, result);
-                        int done = judged.incrementAndGet();
-                        if (done % PROGRAMS_PER_PROGRESS_LINE == 0) {
-                            System.out.printf("%d programs: %d failures, %d inconclusive%n", done,
-                                    tally.failures.get(), tally.inconclusive());
-                        }
+                        tally.printProgress(judged.incrementAndGet());
                     });
             problems.forEach(System.out::println);
             tally.failures.addAndGet(problems.size());
+            tally.addInternalErrors(broker.server());
+        }
+    }
+
+    private void compare(RabbitMqSurface surface, Tally tally) throws Exception {
+        AtomicInteger judged = new AtomicInteger();
+        try (EmbeddedBroker broker = ManagedBroker.startSluiceMq()) {
+            SurfaceComparison.compare(surface, ManagedBroker.of(broker),
+                    LongStream.range(firstSeed, firstSeed + programs).boxed().toList(), threads, verbose, verdict -> {
+                        tally.add(verdict, "");
+                        tally.failures.addAndGet(verdict.fails() ? 1 : 0);
+                        tally.printProgress(judged.incrementAndGet());
+                    });
             tally.addInternalErrors(broker.server());
         }
     }

@@ -1,8 +1,11 @@
 package io.sluicemq.peers;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
+import static org.awaitility.Awaitility.await;
 
+import io.sluicemq.base.CryptoFunctions;
 import io.sluicemq.harness.EmbeddedBroker;
+import io.sluicemq.testkit.FreePorts;
 import io.sluicemq.testkit.TestDeadline;
 import java.io.IOException;
 import java.net.URI;
@@ -10,10 +13,7 @@ import java.net.http.HttpClient;
 import java.net.http.HttpRequest;
 import java.net.http.HttpResponse;
 import java.nio.ByteBuffer;
-import java.security.MessageDigest;
-import java.security.NoSuchAlgorithmException;
 import java.util.Base64;
-import java.util.List;
 import java.util.Map;
 import java.util.function.Supplier;
 import tools.jackson.databind.json.JsonMapper;
@@ -29,7 +29,16 @@ record ManagedBroker(int port, Supplier<String> management, String hashingAlgori
     /** The name and password of the user whose permissions a program changes. */
     static final String RESTRICTED_USER = "restricted";
     static final Map<String, Object> ALL_PERMISSIONS = Map.of("configure", ".*", "write", ".*", "read", ".*");
+    static final String NO_STATISTICS = "management_agent.disable_metrics_collector = true\n";
 
+    private static final String CONFIGURATION = """
+            management.tcp.ip = 127.0.0.1
+            management.tcp.port = %d
+            # The client does not repeat a PUT that meets the closing of an idle connection.
+            management.tcp.request_timeout = 3600000
+            log.file.level = error
+            handshake_timeout = 60000
+            """;
     private static final HttpClient HTTP = HttpClient.newBuilder().version(HttpClient.Version.HTTP_1_1).build();
 
     interface Restart {
@@ -50,13 +59,32 @@ record ManagedBroker(int port, Supplier<String> management, String hashingAlgori
         });
     }
 
-    void createUsers() throws IOException, InterruptedException, NoSuchAlgorithmException {
-        for (String user : List.of("guest", RESTRICTED_USER)) {
-            byte[] hash = ByteBuffer.allocate(36).put("salt".getBytes(UTF_8))
-                    .put(MessageDigest.getInstance("SHA-256").digest(("salt" + user).getBytes(UTF_8))).array();
-            put("users/" + user, Map.of("password_hash", Base64.getEncoder().encodeToString(hash),
-                    "hashing_algorithm", hashingAlgorithm, "tags", user.equals("guest") ? "administrator" : ""));
-        }
+    /** Starts a peer, which the caller stops, with comma-separated plugins and further lines of its configuration. */
+    static ManagedBroker startRabbitMq(RabbitMqPeer peer, String plugins, String configuration) throws Exception {
+        int httpPort = FreePorts.next();
+        peer.configure(plugins, CONFIGURATION.formatted(httpPort) + configuration);
+        System.out.println("RabbitMQ " + peer.start(CondaPackage.RABBITMQ.defaultPrefix().resolve("bin")));
+        ManagedBroker broker = new ManagedBroker(peer.port(), () -> "http://127.0.0.1:" + httpPort,
+                "rabbit_password_hashing_sha256", peer::restart);
+        await().atMost(TestDeadline.DURATION).ignoreExceptionsInstanceOf(IOException.class)
+                .until(() -> broker.send("GET", "whoami", Map.of()).statusCode() == 200);
+        return broker;
+    }
+
+    void createUsers() throws IOException, InterruptedException {
+        createUser("guest", "administrator");
+        createUser(RESTRICTED_USER, "");
+    }
+
+    /** The password is the name. */
+    void createUser(String name, String tags) throws IOException, InterruptedException {
+        put("users/" + name,
+                Map.of("password_hash", passwordHash(name), "hashing_algorithm", hashingAlgorithm, "tags", tags));
+    }
+
+    static String passwordHash(String password) {
+        return Base64.getEncoder().encodeToString(ByteBuffer.allocate(36).put("salt".getBytes(UTF_8))
+                .put(CryptoFunctions.sha256(("salt" + password).getBytes(UTF_8))).array());
     }
 
     void createVirtualHost(String name) throws IOException, InterruptedException {
@@ -76,10 +104,16 @@ record ManagedBroker(int port, Supplier<String> management, String hashingAlgori
     /** @param path relative to {@code /api/} */
     HttpResponse<String> send(String method, String path, Map<String, Object> body)
             throws IOException, InterruptedException {
+        return send("guest", method, path, body);
+    }
+
+    HttpResponse<String> send(String user, String method, String path, Object body)
+            throws IOException, InterruptedException {
         return HTTP.send(HttpRequest.newBuilder(URI.create(management.get()).resolve("/api/" + path))
                 .timeout(TestDeadline.DURATION).header("Content-Type", "application/json")
-                .header("Authorization", "Basic " + Base64.getEncoder().encodeToString("guest:guest".getBytes(UTF_8)))
-                .method(method, method.equals("PUT")
+                .header("Authorization",
+                        "Basic " + Base64.getEncoder().encodeToString((user + ":" + user).getBytes(UTF_8)))
+                .method(method, method.equals("PUT") || method.equals("POST")
                         ? HttpRequest.BodyPublishers.ofString(JsonMapper.shared().writeValueAsString(body))
                         : HttpRequest.BodyPublishers.noBody())
                 .build(), HttpResponse.BodyHandlers.ofString());

@@ -1,18 +1,13 @@
 package io.sluicemq.peers;
 
-import static org.awaitility.Awaitility.await;
-
 import io.sluicemq.broker.settings.compatibility.CompatibilityEntry;
 import io.sluicemq.broker.settings.compatibility.CompatibilityTable;
 import io.sluicemq.harness.EmbeddedBroker;
 import io.sluicemq.peers.ProgramComparison.Verdict;
 import io.sluicemq.peers.WireComparison.Result;
-import io.sluicemq.testkit.FreePorts;
-import java.io.IOException;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.Map;
 import java.util.Set;
 import java.util.SplittableRandom;
 import java.util.concurrent.ConcurrentHashMap;
@@ -30,15 +25,6 @@ final class RabbitMqComparison {
     private static final String PLUGINS = "rabbitmq_management,rabbitmq_consistent_hash_exchange,"
             + "rabbitmq_random_exchange,rabbitmq_recent_history_exchange,rabbitmq_jms_topic_exchange,"
             + "rabbitmq_sharding,rabbitmq_federation";
-    private static final String CONFIGURATION = """
-            management.tcp.ip = 127.0.0.1
-            management.tcp.port = %d
-            # The client does not repeat a PUT that meets the closing of an idle connection.
-            management.tcp.request_timeout = 3600000
-            management_agent.disable_metrics_collector = true
-            log.file.level = error
-            handshake_timeout = 60000
-            """;
 
     interface Listener {
         void onResult(long seed, WireComparison comparison, Result result);
@@ -58,15 +44,9 @@ final class RabbitMqComparison {
     static List<String> compare(EmbeddedBroker broker, List<Long> seeds, int threads, Duration timeout,
             Listener listener) throws Exception {
         RabbitMqPeer peer = new RabbitMqPeer("classic", "amqp-0-9-1");
-        int httpPort = FreePorts.next();
-        peer.configure(PLUGINS, CONFIGURATION.formatted(httpPort));
         peer.setParameter("stream_tick_interval", 250); // how often the length of a stream is updated, in milliseconds
         try {
-            System.out.println("RabbitMQ " + peer.start(CondaPackage.RABBITMQ.defaultPrefix().resolve("bin")));
-            ManagedBroker rabbitMq = new ManagedBroker(peer.port(), () -> "http://127.0.0.1:" + httpPort,
-                    "rabbit_password_hashing_sha256", peer::restart);
-            await().atMost(timeout).ignoreExceptionsInstanceOf(IOException.class)
-                    .until(() -> rabbitMq.send("GET", "whoami", Map.of()).statusCode() == 200);
+            ManagedBroker rabbitMq = ManagedBroker.startRabbitMq(peer, PLUGINS, ManagedBroker.NO_STATISTICS);
             return new RabbitMqComparison(new BrokerPair(ManagedBroker.of(broker), rabbitMq, timeout, PATIENCE),
                     listener).run(seeds, threads);
         } finally {

@@ -6,7 +6,7 @@ import java.util.Random;
 import java.util.TreeMap;
 
 /**
- * One operation of an AMQP 0-9-1 or MQTT program. Every subset of a program's steps and options is a valid program.
+ * One operation of an AMQP, MQTT or HTTP program. Every subset of a program's steps and options is a valid program.
  *
  * @param target a queue, exchange, topic or filter, without the prefix of the run
  */
@@ -44,6 +44,13 @@ record WireStep(Enum<?> action, int client, String target, Map<String, Object> o
 
     boolean has(String option) {
         return options.containsKey(option);
+    }
+
+    /** Returns the options whose names match a regular expression. */
+    Map<String, Object> optionsLike(String names) {
+        Map<String, Object> matching = new TreeMap<>(options);
+        matching.keySet().removeIf(name -> !name.matches(names));
+        return matching;
     }
 
     /** Returns 0 for an absent option. */
