@@ -515,6 +515,23 @@ class StandbyIT {
 
     @Test
     @Tag("full")
+    void shouldKeepServingBesideASecondSiteWhoseDirectoryWasNotEmptied() throws Exception {
+        configure("b", "");
+        try (InternalBroker b = serve("b")) {
+            publish(b, 1);
+        }
+        configurePair("");
+        try (InternalBroker a = serve("a")) {
+            publish(a, 2);
+            try (InternalBroker _ = serve("b")) {
+                fence("a", false); // this compares the sites, and a superseded one refuses
+                assertThat(publish(a, 1)).isEqualTo(3);
+            }
+        }
+    }
+
+    @Test
+    @Tag("full")
     void shouldFenceAClusterThatFormsAgainWithoutItsData() throws Exception {
         int port = loseDiskOfSource();
         String node = "{host: 127.0.0.1, port: %d, transfer-port: %d, forward-port: %d}";

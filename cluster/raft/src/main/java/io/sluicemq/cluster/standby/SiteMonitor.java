@@ -73,7 +73,7 @@ final class SiteMonitor implements AutoCloseable {
     /** A wrong address must not stop a broker, so neither site is fenced. */
     private void warnIfUnrelated(SiteState state, String source, SiteState other) {
         if (state.lineage() != 0 && other.lineage() != 0 && state.lineage() != other.lineage()
-                && state.isProvisional() == other.isProvisional()) {
+                && !state.isSucceededBy(other) && !other.isSucceededBy(state)) {
             LogEvent.SITE_UNRELATED.log(LOG, unrelatedLog, System.nanoTime(),
                     "The site at {} runs a broker with unrelated data, so it is not this site's standby", source);
         }

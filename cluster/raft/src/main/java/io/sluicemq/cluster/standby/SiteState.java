@@ -11,7 +11,7 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>Invariant: of two sites with the same lineage, the one with the lower incarnation stops serving when it learns of the
  * other, and serves again only with a higher one. A provisional site may replace one that has lost its disk, so it
- * counts as the lowest incarnation of every lineage.
+ * yields to a standby or a promoted site of any lineage.
  *
  * @param lineage identifies the journal from which all copies descend; 0 until a broker has run
  * @param incarnation -1 while the site {@link #isProvisional}, 0 until the first promotion, and then about the epoch
@@ -77,7 +77,13 @@ public record SiteState(
     }
 
     public boolean isSucceededBy(SiteState other) {
-        return other.lineage != 0 && (lineage == other.lineage || isProvisional()) && other.incarnation > incarnation;
+        return other.lineage != 0 && other.incarnation > incarnation
+                && (lineage == other.lineage || (isProvisional() && other.mayHaveCopiedData()));
+    }
+
+    /** A broker that was never promoted has only its own data, and cannot have what another site has lost. */
+    private boolean mayHaveCopiedData() {
+        return role == Role.STANDBY || incarnation > 0;
     }
 
     /**
