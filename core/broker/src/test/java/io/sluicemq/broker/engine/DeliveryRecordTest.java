@@ -2,6 +2,7 @@ package io.sluicemq.broker.engine;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.sluicemq.api.consumer.ConsumerSpec;
 import io.sluicemq.api.consumer.Delivery;
 import io.sluicemq.api.consumer.Delivery.Outcome;
 import io.sluicemq.api.message.Message;
@@ -9,6 +10,7 @@ import java.util.List;
 import java.util.Map;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** After a recovery, exactly the messages that a client may have received are marked as redelivered. */
@@ -79,13 +81,14 @@ class DeliveryRecordTest {
     }
 
     @ParameterizedTest
-    @ValueSource(booleans = {false, true})
-    void shouldGrowTheWindowToItsLimitOnlyIfTheSocketKeepsUp(boolean keepsUp) {
+    @CsvSource({"true, false, 8", "false, false, 1", "true, true, 1"})
+    void shouldGrowTheWindowOnlyIfTheConsumerKeepsUpAndAcknowledges(boolean keepsUp, boolean settled, long mebibytes) {
         start(0, Map.of());
         for (int i = 0; i < 2_500; i++) {
             client.publishes(TestBroker.persistent("", "q", "x".repeat(10_000)));
         }
-        TestBroker.TestConsumer consumer = client.consumes("q", 0);
+        TestBroker.TestConsumer consumer =
+                client.consumes(new ConsumerSpec("q", "tag", settled, false, false, 0, false, 0, Map.of()));
         long bytesEach = consumer.deliveries.getFirst().windowBytes();
         int written = 0;
         for (int commit = 0; commit < 4; commit++) {
@@ -94,7 +97,7 @@ class DeliveryRecordTest {
             written += count;
         }
 
-        long window = keepsUp ? 8 << 20 : 1 << 20;
+        long window = mebibytes << 20;
         assertThat((consumer.deliveries.size() - written) * bytesEach).isBetween(window, window + bytesEach);
     }
 

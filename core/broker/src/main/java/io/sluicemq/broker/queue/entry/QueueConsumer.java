@@ -770,7 +770,8 @@ public class QueueConsumer {
     }
 
     public void onWritten(long bytes) {
-        if (held != null) {
+        // A consumer without acknowledgements loses its window whenever its connection closes.
+        if (held != null && !spec.settled()) {
             adaptWindow(bytes, held.bytes());
         }
         withheldBytes = 0;
