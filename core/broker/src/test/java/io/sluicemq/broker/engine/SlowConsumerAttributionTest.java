@@ -157,6 +157,27 @@ class SlowConsumerAttributionTest {
     }
 
     @Test
+    void shouldNotFlagAConsumerReceivingALargeMessageThatFitsItsGrownWindow() {
+        JournaledTestBroker broker = JournaledTestBroker.fresh(2);
+        broker.disk.setReplicated();
+        SlowConsumerTestBroker leader = new SlowConsumerTestBroker(broker);
+        leader.queueRule("q", rule(SlowConsumerPolicy.NOTIFY, NONE, NONE, NONE, 10));
+        leader.client.declaresDurable("q", Map.of());
+        TestConsumer consumer = leader.client.consumes("q", 1);
+        for (int i = 0; i < 3; i++) {
+            leader.publisher.publishes(TestBroker.message("", "q", "x".repeat(2 << 20)));
+        }
+        leader.client.does(() -> accept(consumer, consumer.deliveries.getFirst()));
+        for (int i = 0; i < 5; i++) {
+            consumer.sentBytes += 100_000;
+            leader.period();
+        }
+        assertThat(broker.counters().get(Counter.SLOW_CONSUMERS_FOUND)).isZero();
+        leader.periods(2);
+        assertThat(broker.counters().get(Counter.SLOW_CONSUMERS)).as("consumption has stalled").isEqualTo(1);
+    }
+
+    @Test
     void shouldNotFlagLinks() {
         at.queueWith(count(SlowConsumerPolicy.NOTIFY, 10));
         TestLinkConsumer link = TestLinkConsumer.numbered(at.client, "b", 5);

@@ -27,9 +27,19 @@ final class SlowConsumerTestBroker {
     static final long NONE = SlowConsumerSettings.NONE;
     static final long PERIOD = TimeUnit.SECONDS.toNanos(5);
 
-    final TestBroker broker = new TestBroker(2);
-    final TestClient client = broker.connect(0);
-    final TestClient publisher = broker.connect(1);
+    final TestBroker broker;
+    final TestClient client;
+    final TestClient publisher;
+
+    SlowConsumerTestBroker() {
+        this(new TestBroker(2));
+    }
+
+    SlowConsumerTestBroker(TestBroker broker) {
+        this.broker = broker;
+        this.client = broker.connect(0);
+        this.publisher = broker.connect(1);
+    }
 
     // ---- settings
 

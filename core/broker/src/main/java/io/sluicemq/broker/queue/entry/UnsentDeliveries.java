@@ -39,6 +39,11 @@ public final class UnsentDeliveries {
         }
     }
 
+    /** Returns the size of the oldest large delivery, or 0. */
+    public int firstLargeBytes() {
+        return large == null || large.isEmpty() ? 0 : large.getFirst().bytes;
+    }
+
     /** Returns the size of the deliveries whose bodies are in the journal. */
     public long chunkedBytes() {
         return chunkedBytes;

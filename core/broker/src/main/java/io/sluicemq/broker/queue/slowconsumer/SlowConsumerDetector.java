@@ -302,9 +302,10 @@ public final class SlowConsumerDetector {
         }
     }
 
-    /** Returns whether a message larger than the window is in flight to the socket. */
+    /** Returns whether a large message is in flight to the socket. It may fit into a window that has grown. */
     private static boolean isSendingLarge(QueueConsumer consumer) {
-        return consumer.unwrittenBytes() > consumer.windowLimitBytes() + QueueConsumer.WINDOW_BYTES;
+        return consumer.unwrittenBytes() > consumer.windowLimitBytes() + QueueConsumer.WINDOW_BYTES
+                || consumer.unsent().firstLargeBytes() > 2 * QueueConsumer.WINDOW_BYTES;
     }
 
     /** A consumer receiving a large message is not slow while bytes flow, which only its own loop can tell. */
