@@ -15,10 +15,12 @@ import io.sluicemq.testkit.TestDeadline;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.BlockingQueue;
+import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
@@ -59,6 +61,32 @@ class WorkerReserveExhaustionTest {
         do {
             channel.basicPublish("", "jobs", null, BODY);
         } while ("confirmed".equals(events.poll(TestDeadline.SECONDS, TimeUnit.SECONDS)));
+    }
+
+    /** The producers share the worker's application, so their bodies compete for its loans and its turns for input. */
+    @Test
+    void shouldDrainBesideMoreBlockedBodiesThanFitIntoMemory() throws Exception {
+        broker = ExhaustedBroker.start(BrokerProcess.probed(128),
+                "io-threads: 1\nstorage: {max-size: 32MiB}\nlimits: {message-memory: 8MiB}\n");
+        fill();
+        for (int i = 0; i < 120; i++) {
+            Channel producer = channel(GREEDY);
+            CountDownLatch blocked = new CountDownLatch(1);
+            producer.getConnection().addBlockedListener(_ -> blocked.countDown(), () -> {});
+            producer.addConfirmListener((_, _) -> blocked.countDown(), (_, _) -> {});
+            producer.basicPublish("", "jobs", MessageProperties.PERSISTENT_BASIC, new byte[100_000]);
+            assertThat(blocked.await(TestDeadline.SECONDS, TimeUnit.SECONDS)).isTrue();
+        }
+
+        Channel worker = channel(GREEDY);
+        worker.queueDeclare("results", true, false, false, null);
+        for (int i = 0; i < 200; i++) {
+            long tag = worker.basicGet("jobs", false).getEnvelope().getDeliveryTag();
+            worker.basicPublish("", "results", MessageProperties.PERSISTENT_BASIC, new byte[BODY.length / 4 * 3]);
+            worker.waitForConfirmsOrDie(TestDeadline.MILLIS);
+            worker.basicAck(tag, false);
+        }
+        assertThat(worker.messageCount("results")).isEqualTo(200);
     }
 
     /** Transient messages can borrow from both reserves. */

@@ -151,6 +151,28 @@ class InputBudgetTest {
     }
 
     @Test
+    void shouldNotLetUploadsThatWaitForDiskSpaceKeepEveryTurn() {
+        List<Upload> blocked = uploads(100);
+        stall(blocked);
+        Upload worker = new Upload("/");
+        stall(List.of(worker));
+        assertThat(worker.client.awaitsInputMemory).isTrue();
+
+        for (Upload each : blocked.reversed()) {
+            each.client.does(() -> each.client.producers().inputReport().onUploadBlocked("disk full", () -> {}));
+        }
+
+        while (worker.frames == 0) {
+            assertThat(worker.client.awaitsInputMemory).isFalse();
+            worker.read();
+        }
+        TestClient resumed = blocked.getLast().client;
+        assertThat(resumed.awaitsInputMemory).isTrue();
+        resumed.does(() -> resumed.producers().inputReport().onUploadsResumed());
+        assertThat(resumed.awaitsInputMemory).isFalse();
+    }
+
+    @Test
     void shouldNotQueueAnUploadBehindThoseOfAnotherVirtualHost() {
         broker.pauseDisk();
         List<TestBodies.Upload> flood = IntStream.range(0, 20).mapToObj(_ -> upload("/", 100_000)).toList();

@@ -536,6 +536,9 @@ final class StubBrokerSession
     public void checkInput() {}
 
     @Override
+    public void onSpaceWaitChanged() {}
+
+    @Override
     public boolean isLatestPublishUnderAlarm() {
         return false;
     }

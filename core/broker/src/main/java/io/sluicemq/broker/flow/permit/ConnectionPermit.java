@@ -61,6 +61,9 @@ public final class ConnectionPermit implements Permit, InputReport {
         /** Applies the budget for input, which may call {@link ConnectionPermit#onInputWait}. */
         void checkInput();
 
+        /** Called when {@link ConnectionPermit#awaitsSpace} may have changed. */
+        void onSpaceWaitChanged();
+
         /** Returns null unless the event loops or the journal are behind. If so, {@code resume} runs once afterwards. */
         @Nullable
         WaitReason congestion(Runnable resume);
@@ -271,6 +274,7 @@ public final class ConnectionPermit implements Permit, InputReport {
     @Override
     public Loop.@Nullable Timer onUploadBlocked(String reason, Runnable discard) {
         fullJournal = reason;
+        session.onSpaceWaitChanged();
         push();
         return hasOtherTraffic() ? loop.schedule(MAX_UPLOAD_WAIT_NANOS, discard) : null;
     }
@@ -278,7 +282,13 @@ public final class ConnectionPermit implements Permit, InputReport {
     @Override
     public void onUploadsResumed() {
         fullJournal = null;
+        session.onSpaceWaitChanged();
         push();
+    }
+
+    /** Returns whether an alarm has stopped its input, which can happen before any publish is complete. */
+    public boolean awaitsSpace() {
+        return fullJournal != null || pauses.containsKey(WaitReason.ALARM);
     }
 
     /** Returns whether a read pause would delay a consumer, or a producer or a destination that is not blocked. */
@@ -513,7 +523,9 @@ public final class ConnectionPermit implements Permit, InputReport {
         if (reason == null || (alarmPause != null && !alarmPause.getAsBoolean())) {
             alarmPause = null;
             acceptedBytes = 0;
-            pauses.remove(WaitReason.ALARM);
+            if (pauses.remove(WaitReason.ALARM) != null) {
+                session.onSpaceWaitChanged();
+            }
         }
         List.copyOf(parkingOnCredit).forEach(ProducerPermit::update);
         push();
@@ -562,6 +574,7 @@ public final class ConnectionPermit implements Permit, InputReport {
         if (condition.getAsBoolean()) {
             alarmPause = condition;
             hasPublished = true;
+            session.onSpaceWaitChanged();
             setPaused(WaitReason.ALARM, true);
         }
     }

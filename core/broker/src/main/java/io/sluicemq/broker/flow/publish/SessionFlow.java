@@ -297,6 +297,11 @@ public final class SessionFlow implements ConnectionPermit.Session, InputBudget.
     }
 
     @Override
+    public void onSpaceWaitChanged() {
+        input.onClientChanged();
+    }
+
+    @Override
     public @Nullable WaitReason congestion(Runnable resume) {
         if (spool.congested(resume)) {
             return WaitReason.JOURNAL_CAPACITY;
@@ -381,7 +386,7 @@ public final class SessionFlow implements ConnectionPermit.Session, InputBudget.
 
     @Override
     public boolean awaitsConsumers() {
-        return admission.hasBlockedProducers();
+        return admission.hasBlockedProducers() || permit.awaitsSpace();
     }
 
     @Override

@@ -203,7 +203,8 @@ final class ChunkWriter implements BodyWriter {
         int bytes = piece.remaining();
         boolean written = appendChunks(piece, Math.min(MIN_CHUNK_BYTES, maxChunkBytes));
         addToBuffer(piece);
-        if (!written || store.mustWait(this, bytes)) {
+        // At its limit it collects no chunk, because thousands of connections may each keep one in memory.
+        if (!written || stoppedAtLimit || store.mustWait(this, bytes)) {
             await();
         }
         return !waiting;

@@ -32,7 +32,7 @@ import java.util.concurrent.TimeUnit;
  *
  * <p>Invariant: a virtual host in which a connection waits has a connection with a turn, which this budget never pauses.
  * Incomplete messages therefore cannot deadlock, and a stalled client delays only its own virtual host. While all turns
- * of a virtual host belong to producers of full addresses, it has an extra turn for its other connections. Half of
+ * of a virtual host belong to blocked producers, it has an extra turn for its other connections. Half of
  * the turns are reserved for users that have none.
  */
 @LoopOwned
@@ -58,7 +58,7 @@ public final class InputBudget {
         /** Stops reading (true) or continues. The values alternate. */
         void onInputWait(boolean waiting);
 
-        /** Whether it has input that only the consumers of a full address can release. */
+        /** Whether it has input that only consumers can release, because an address or the broker is full. */
         boolean awaitsConsumers();
     }
 
@@ -293,6 +293,16 @@ public final class InputBudget {
             } else if (exceedsShare() && !(tenant.waiting.isEmpty() && takeTurn()) && tenant.waiting.add(this)) {
                 ledger.countDenial();
                 client.onInputWait(true);
+                scheduleDispatch();
+            }
+        }
+
+        /** Call when {@link Client#awaitsConsumers} changes without a read, because the extra turn may be due. */
+        public void onClientChanged() {
+            if (hasExtraTurn && client.awaitsConsumers()) {
+                endTurn();
+            }
+            if (!tenant.waiting.isEmpty()) {
                 scheduleDispatch();
             }
         }

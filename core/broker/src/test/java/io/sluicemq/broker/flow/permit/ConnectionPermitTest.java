@@ -91,6 +91,9 @@ class ConnectionPermitTest {
         }
 
         @Override
+        public void onSpaceWaitChanged() {}
+
+        @Override
         public void checkInput() {
             inputChecks++;
         }
