@@ -173,6 +173,26 @@ class InputBudgetTest {
     }
 
     @Test
+    void shouldBoundTheFramesThatBlockedProducersCompleteInExtraTurns() {
+        List<Upload> producers = uploads(100);
+        for (Upload each : producers) {
+            stall(List.of(each));
+            if (!each.client.awaitsInputMemory) {
+                each.client.does(() -> {
+                    each.hold(FRAME);
+                    each.client.producers().inputReport().onUploadBlocked("disk full", () -> {});
+                    each.client.producers().flow().checkInput();
+                });
+            }
+        }
+
+        assertThat(producers.stream().mapToLong(each -> each.heldBytes).sum()).isLessThan(5L * BUDGET);
+        Upload bystander = new Upload(broker.connectNamed(0, "bystander"));
+        stall(List.of(bystander));
+        assertThat(bystander.client.awaitsInputMemory).isFalse();
+    }
+
+    @Test
     void shouldNotQueueAnUploadBehindThoseOfAnotherVirtualHost() {
         broker.pauseDisk();
         List<TestBodies.Upload> flood = IntStream.range(0, 20).mapToObj(_ -> upload("/", 100_000)).toList();

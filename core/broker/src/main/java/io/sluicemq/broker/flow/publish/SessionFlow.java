@@ -390,6 +390,11 @@ public final class SessionFlow implements ConnectionPermit.Session, InputBudget.
     }
 
     @Override
+    public boolean consumes() {
+        return listener.consumes();
+    }
+
+    @Override
     public String toString() {
         return admission.client().toString();
     }

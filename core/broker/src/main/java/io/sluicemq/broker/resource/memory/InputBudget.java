@@ -47,6 +47,8 @@ public final class InputBudget {
     static final long MIN_SHARE_BYTES = 4096;
     /** The memory that a connection needs to complete one message or chunk: a frame and a body buffer. */
     private static final long TURN_BYTES = 256 << 10;
+    /** Each extra turn can leave a blocked message in memory, so beyond so many budgets only consumers receive one. */
+    private static final int EXTRA_TURN_BUDGETS = 4;
     private static final long SWEEP_DELAY_NANOS = TimeUnit.MILLISECONDS.toNanos(20);
 
     /** A connection. Its methods are called in separate tasks, or from {@link Account#check}. */
@@ -60,6 +62,9 @@ public final class InputBudget {
 
         /** Whether it has input that only consumers can release, because an address or the broker is full. */
         boolean awaitsConsumers();
+
+        /** Whether it has consumers, whose acknowledgements may release the input of the others. */
+        boolean consumes();
     }
 
     private static final class Tenant {
@@ -313,7 +318,7 @@ public final class InputBudget {
 
         private boolean takeTurn() {
             boolean extra = !hasFreeTurn(tenant, user);
-            if (extra && (client.awaitsConsumers()
+            if (extra && (client.awaitsConsumers() || (usedBytes > EXTRA_TURN_BUDGETS * limitBytes && !client.consumes())
                     || !tenant.turns.stream().allMatch(each -> each.client.awaitsConsumers()))) {
                 return false;
             }
