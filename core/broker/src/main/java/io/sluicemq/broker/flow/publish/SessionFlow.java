@@ -374,7 +374,10 @@ public final class SessionFlow implements ConnectionPermit.Session, InputBudget.
 
     @Override
     public void spill() {
-        listener.spillInput();
+        // An upload that waits for the disk fails if its connection consumes, so a worker's body takes a turn instead.
+        if (!memory.alarms().hasAnyDiskAlarm() || !listener.consumes()) {
+            listener.spillInput();
+        }
         spool.write();
         transactions().pageOutAll();
     }

@@ -318,8 +318,9 @@ public final class InputBudget {
 
         private boolean takeTurn() {
             boolean extra = !hasFreeTurn(tenant, user);
-            if (extra && (client.awaitsConsumers() || (usedBytes > EXTRA_TURN_BUDGETS * limitBytes && !client.consumes())
-                    || !tenant.turns.stream().allMatch(each -> each.client.awaitsConsumers()))) {
+            if (extra
+                    && (client.awaitsConsumers() || (usedBytes > EXTRA_TURN_BUDGETS * limitBytes && !client.consumes())
+                            || !tenant.turns.stream().allMatch(each -> each.client.awaitsConsumers()))) {
                 return false;
             }
             hasExtraTurn = extra;
