@@ -41,6 +41,9 @@ public final class DiskShareMonitor {
     /** The part of the journal that no share includes, and that workers can borrow. */
     private static final int WORKER_RESERVE_DIVISOR = 32;
 
+    /** Reroutes stop waiting for a compaction that has copied this multiple of the reserve without gaining a segment. */
+    private static final int PAUSE_RESERVES = 3;
+
     private static final int MAX_REPORTED = 32;
     private static final Comparator<HolderUsage> BY_USAGE = Comparator.comparingLong(HolderUsage::used);
 
@@ -58,8 +61,9 @@ public final class DiskShareMonitor {
     private long alarms;
     private int holders;
 
-    /** The end of the journal when reroutes began to wait for it to reclaim space. */
+    /** The end of the journal when reroutes began to wait for it to reclaim space, or when it last gained a segment. */
     private long pausePosition = Long.MAX_VALUE;
+    private long pauseWritableBytes;
 
     /** Call before the loops have work. */
     public DiskShareMonitor(Journal journal, List<LoopDiskTracker> loops, WorkerReserve workers) {
@@ -140,9 +144,16 @@ public final class DiskShareMonitor {
                         >= Math.max(journal.options().segmentBytes(), writableBytes / 4);
         // The compaction of dense segments can go on for long with little gain.
         boolean compacts = shares.awaitsLargeReclaim() && journal.isCompacting();
-        pausePosition = reclaims || compacts ? Math.min(pausePosition, journal.end()) : Long.MAX_VALUE;
-        return (reclaims || compacts)
-                && journal.end() - pausePosition < (mostlyDead ? journal.space().capacityBytes() : reserveBytes());
+        if (!reclaims && !compacts) {
+            pausePosition = Long.MAX_VALUE;
+            return false;
+        }
+        if (pausePosition == Long.MAX_VALUE
+                || (mostlyDead && writableBytes > pauseWritableBytes + journal.options().segmentBytes())) {
+            pausePosition = journal.end();
+            pauseWritableBytes = writableBytes;
+        }
+        return journal.end() - pausePosition < (mostlyDead ? PAUSE_RESERVES : 1) * reserveBytes();
     }
 
     private long reserveBytes() {
