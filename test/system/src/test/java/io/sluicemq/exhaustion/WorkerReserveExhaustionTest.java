@@ -6,6 +6,7 @@ import static io.sluicemq.exhaustion.Exhausts.By.MANY_SMALL_HOLDERS;
 import static io.sluicemq.exhaustion.Exhausts.By.ONE_LARGE_HOLDER;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import com.rabbitmq.client.AMQP.BasicProperties;
 import com.rabbitmq.client.Channel;
 import com.rabbitmq.client.Connection;
 import com.rabbitmq.client.MessageProperties;
@@ -20,7 +21,6 @@ import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Tag;
-import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
@@ -48,7 +48,7 @@ class WorkerReserveExhaustionTest {
         return channel;
     }
 
-    private void fill() throws Exception {
+    private void fill(BasicProperties properties) throws Exception {
         Channel channel = channel(GREEDY);
         channel.queueDeclare("jobs", true, false, false, null);
         BlockingQueue<String> events = new LinkedBlockingQueue<>();
@@ -59,16 +59,17 @@ class WorkerReserveExhaustionTest {
         }, () -> {});
         channel.addConfirmListener((_, _) -> events.add("confirmed"), (_, _) -> events.add("rejected"));
         do {
-            channel.basicPublish("", "jobs", null, BODY);
+            channel.basicPublish("", "jobs", properties, BODY);
         } while ("confirmed".equals(events.poll(TestDeadline.SECONDS, TimeUnit.SECONDS)));
     }
 
     /** The producers share the worker's application, so their bodies compete for its loans and its turns for input. */
-    @Test
-    void shouldDrainBesideMoreBlockedBodiesThanFitIntoMemory() throws Exception {
+    @ParameterizedTest
+    @ValueSource(booleans = {false, true})
+    void shouldDrainBesideMoreBlockedBodiesThanFitIntoMemory(boolean sendsOnAnotherConnection) throws Exception {
         broker = ExhaustedBroker.start(BrokerProcess.probed(128),
                 "io-threads: 1\nstorage: {max-size: 32MiB}\nlimits: {message-memory: 8MiB}\n");
-        fill();
+        fill(MessageProperties.PERSISTENT_BASIC);
         for (int i = 0; i < 120; i++) {
             Channel producer = channel(GREEDY);
             CountDownLatch blocked = new CountDownLatch(1);
@@ -80,10 +81,11 @@ class WorkerReserveExhaustionTest {
 
         Channel worker = channel(GREEDY);
         worker.queueDeclare("results", true, false, false, null);
+        Channel sender = sendsOnAnotherConnection ? channel(GREEDY) : worker;
         for (int i = 0; i < 200; i++) {
             long tag = worker.basicGet("jobs", false).getEnvelope().getDeliveryTag();
-            worker.basicPublish("", "results", MessageProperties.PERSISTENT_BASIC, new byte[BODY.length / 4 * 3]);
-            worker.waitForConfirmsOrDie(TestDeadline.MILLIS);
+            sender.basicPublish("", "results", MessageProperties.PERSISTENT_BASIC, new byte[BODY.length / 4 * 3]);
+            sender.waitForConfirmsOrDie(TestDeadline.MILLIS);
             worker.basicAck(tag, false);
         }
         assertThat(worker.messageCount("results")).isEqualTo(200);
@@ -97,7 +99,7 @@ class WorkerReserveExhaustionTest {
     void shouldLeaveAPartOfTheReservesToTheWorkerOfAnotherUser(int clients) throws Exception {
         broker = ExhaustedBroker.start(BrokerProcess.probed(256),
                 "storage: {max-size: 16MiB}\nlimits: {message-memory: 16MiB}\n");
-        fill();
+        fill(MessageProperties.BASIC);
 
         for (int client = 0; client < clients; client++) {
             Channel hostile = channel(GREEDY);

@@ -75,6 +75,21 @@ public final class Borrower {
         }
     }
 
+    /** Returns whether its application holds a delivery, or has recently removed a message. */
+    public boolean hasCredit() {
+        synchronized (reserve) {
+            application.settle();
+            return creditBytes() + application.uncountedBytes() > 0;
+        }
+    }
+
+    /** Records that its producer had a message to send while its application had no credit. */
+    public void markExceededCredit() {
+        synchronized (reserve) {
+            exceededCredit = true;
+        }
+    }
+
     /** Returns the loan that it has taken. After null, its callback runs once when the request may succeed. */
     public @Nullable Loan tryBorrow(LoanRequest request) {
         synchronized (reserve) {

@@ -318,7 +318,12 @@ public final class SessionFlow implements ConnectionPermit.Session, InputBudget.
 
     @Override
     public boolean isUnderAlarm(String exchange, String routingKey, boolean persistent) {
-        return alarm.limitsInput(owner.routeOfAddress(exchange, routingKey), persistent);
+        RoutingResult route = owner.routeOfAddress(exchange, routingKey);
+        boolean limited = alarm.limitsInput(route, persistent);
+        if (limited) {
+            loans.onBodyPaused(route);
+        }
+        return limited;
     }
 
     @Override
@@ -375,7 +380,8 @@ public final class SessionFlow implements ConnectionPermit.Session, InputBudget.
     @Override
     public void spill() {
         // An upload that waits for the disk fails if its connection consumes, so a worker's body takes a turn instead.
-        if (!memory.alarms().hasAnyDiskAlarm() || !listener.consumes()) {
+        // At its share, a connection would borrow for parts of its body, and many incomplete bodies would keep all loans.
+        if (!disk.isLimited() && !(memory.alarms().hasAnyDiskAlarm() && listener.consumes())) {
             listener.spillInput();
         }
         spool.write();

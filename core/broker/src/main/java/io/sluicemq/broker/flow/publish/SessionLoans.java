@@ -120,6 +120,9 @@ public final class SessionLoans implements ConnectionDiskState.Lender {
     private final List<Source> formerSources = new ArrayList<>(0);
     private @Nullable WorkerActivity activity;
     private @Nullable Refusal refusal;
+
+    /** The destination of a body that was paused while the application had no credit, until it requests its loan. */
+    private @Nullable Key pausedWithoutCredit;
     private boolean consumes;
 
     /** Whether the session has been spared an alarm's limits on its input. */
@@ -189,6 +192,10 @@ public final class SessionLoans implements ConnectionDiskState.Lender {
             return null;
         }
         Account account = accountOf(keyOf(producer, route));
+        if (pausedWithoutCredit != null && pausedWithoutCredit.equals(keyOf(null, route))) {
+            pausedWithoutCredit = null;
+            account.borrower.markExceededCredit();
+        }
         Loan loan = account.promised && session.alarm().requestsTimeOut()
                 ? account.borrower.borrowPromised(request)
                 : account.borrower.tryBorrow(request);
@@ -240,6 +247,14 @@ public final class SessionLoans implements ConnectionDiskState.Lender {
                 false) instanceof LoanRequest request && accountOf(CONNECTION).borrower.mayBorrow(request, false);
         exempted |= exempts;
         return exempts;
+    }
+
+    /** A producer that is paused before its body has requested no loan yet, but must not compete with later workers. */
+    void onBodyPaused(RoutingResult route) {
+        if (!closed && route.size() > 0 && !accountOf(CONNECTION).borrower.hasCredit()) {
+            accountOf(UPLOADS).borrower.markExceededCredit();
+            pausedWithoutCredit = keyOf(null, route);
+        }
     }
 
     /** Whether producer credit may have been granted or left during the alarm, so that it is no licence to pass. */
@@ -358,6 +373,7 @@ public final class SessionLoans implements ConnectionDiskState.Lender {
         accounts.values().forEach(each -> each.borrower.close());
         accounts.clear();
         refusal = null;
+        pausedWithoutCredit = null;
         exempted = false;
         uploadedBytes = 0;
     }
