@@ -44,7 +44,9 @@ final class BlockedProducerReport {
         }
         if (report.addresses().isEmpty()) {
             text.lines.add(subject == null
-                    ? alarm == null ? "No producer is blocked and no address is full." : "No address is full."
+                    ? alarm == null
+                            ? "No producer is blocked and no address is full."
+                            : "No address has reached a configured limit."
                     : "No address or blocked connection matches '" + subject + "'.");
         }
         for (AddressInfo state : report.addresses()) {

@@ -186,7 +186,7 @@ class AdminCommandsIT {
                         + " 19 MiB";
         assertThat(out.toString().lines()).containsExactly(
                 alarmLine,
-                "No address is full.",
+                "No address has reached a configured limit.",
                 alarmLine,
                 "No address or blocked connection matches 'orders'.");
     }
