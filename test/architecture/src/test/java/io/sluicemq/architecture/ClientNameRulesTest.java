@@ -69,6 +69,7 @@ class ClientNameRulesTest {
             new Uses("Amqp10Connection", 10, RABBITMQ, QPID_JMS),
             new Uses("Amqp10Handshake", 12, RABBITMQ),
             new Uses("ConsumerDispositionHandler", 3, RABBITMQ, QPID_JMS),
+            new Uses("ConsumerLink", 2, RABBITMQ),
             new Uses("ProducerLink", 1, RABBITMQ),
             new Uses("TransactionCoordinatorLink", 1, QPID_JMS),
             new Uses("OpenWireConsumer", 1, ACTIVEMQ),
