@@ -2,6 +2,7 @@ package io.sluicemq.management.http.snapshot;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.sluicemq.api.MessageRates;
 import io.sluicemq.api.admin.BrokerAdmin;
 import io.sluicemq.base.resource.ResourceRegistry;
 import io.sluicemq.management.http.route.ApiRequest;
@@ -32,6 +33,7 @@ class BrokerSnapshotCacheTest {
                     yield List.of();
                 }
                 case "consumers", "connections" -> CompletableFuture.completedFuture(List.of());
+                case "messageRates" -> CompletableFuture.completedFuture(MessageRates.NONE);
                 default -> throw new AssertionError("unexpected call: " + method);
             });
 
