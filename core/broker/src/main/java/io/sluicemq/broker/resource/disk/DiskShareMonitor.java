@@ -153,7 +153,10 @@ public final class DiskShareMonitor {
             pausePosition = journal.end();
             pauseWritableBytes = writableBytes;
         }
-        return journal.end() - pausePosition < (mostlyDead ? PAUSE_RESERVES : 1) * reserveBytes();
+        // With little writable space, the reroutes would fill the journal and so block every virtual host.
+        long maxCopiedBytes =
+                writableBytes < 2 * reserveBytes() ? journal.space().capacityBytes() : PAUSE_RESERVES * reserveBytes();
+        return journal.end() - pausePosition < (mostlyDead ? maxCopiedBytes : reserveBytes());
     }
 
     private long reserveBytes() {
