@@ -28,7 +28,7 @@ final class PerformancePage {
             A rate is the lower of the confirmed and consumed rates, and a latency lasts from the send to the delivery. The CPU time and the peak resident memory are the
             broker's. Each group of bars has its own scale.""";
 
-    /** What all sections of a page have in common. */
+    /** The date, build and hardware, which are the same for every section of a page. */
     record RunConditions(String date, String build, String machine, String disk) {}
 
     /** @param problems sentences that state why the samples are incomplete or unreliable */
