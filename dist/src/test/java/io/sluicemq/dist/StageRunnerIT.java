@@ -58,6 +58,14 @@ class StageRunnerIT {
     }
 
     @Test
+    void shouldNameTheFailedTestsAfterTheTable() throws Exception {
+        setCampaigns("[ $1 != simulate-why ] || { echo '[ERROR]   QueueTest.shouldDrain:7'; seq 100; exit 1; }");
+
+        assertThat(run("--only simulate-why,drain", 1))
+                .containsSubsequence("The current sources are", "simulate-why.log", "QueueTest.shouldDrain:7");
+    }
+
+    @Test
     void shouldAttributeAStageToNoSourcesIfTheyChangeWhileItRuns() throws Exception {
         setCampaigns("[ $1 != simulate-why ] || touch edit");
         run("--only simulate-why", 0);
