@@ -19,6 +19,7 @@ import java.util.SplittableRandom;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** The budget for input that all connections share. */
@@ -172,10 +173,12 @@ class InputBudgetTest {
         assertThat(resumed.awaitsInputMemory).isFalse();
     }
 
-    @Test
-    void shouldBoundTheFramesThatBlockedProducersCompleteInExtraTurns() {
+    @ParameterizedTest
+    @CsvSource({"false, 4", "true, 6"})
+    void shouldBoundTheFramesThatBlockedProducersCompleteInExtraTurns(boolean consume, long budgets) {
         List<Upload> producers = uploads(100);
         for (Upload each : producers) {
+            each.client.reportsConsumers = consume;
             stall(List.of(each));
             if (!each.client.awaitsInputMemory) {
                 each.client.does(() -> {
@@ -186,7 +189,8 @@ class InputBudgetTest {
             }
         }
 
-        assertThat(producers.stream().mapToLong(each -> each.heldBytes).sum()).isLessThan(5L * BUDGET);
+        assertThat(producers.stream().mapToLong(each -> each.heldBytes).sum())
+                .isBetween(budgets * BUDGET, (budgets + 1) * BUDGET);
         Upload bystander = new Upload(broker.connectNamed(0, "bystander"));
         stall(List.of(bystander));
         assertThat(bystander.client.awaitsInputMemory).isFalse();

@@ -314,6 +314,7 @@ class TestBroker {
         String closedFor;
         boolean awaitsInputMemory;
         boolean requestsTimeOut;
+        boolean reportsConsumers;
         /** 1 while the broker has asked the client to yield. */
         int yields;
         Runnable onSpill = () -> {};
@@ -477,6 +478,11 @@ class TestBroker {
         @Override
         public void spillInput() {
             onSpill.run();
+        }
+
+        @Override
+        public boolean consumes() {
+            return reportsConsumers;
         }
 
         @Override

@@ -47,8 +47,10 @@ public final class InputBudget {
     static final long MIN_SHARE_BYTES = 4096;
     /** The memory that a connection needs to complete one message or chunk: a frame and a body buffer. */
     private static final long TURN_BYTES = 256 << 10;
-    /** Each extra turn can leave a blocked message in memory, so beyond so many budgets only consumers receive one. */
+    /** Each extra turn can leave a blocked message in memory, so none is granted beyond so many budgets. */
     private static final int EXTRA_TURN_BUDGETS = 4;
+    /** The bound is higher for a connection that consumes, because its acknowledgements can unblock the others. */
+    private static final int CONSUMER_EXTRA_TURN_BUDGETS = 6;
     private static final long SWEEP_DELAY_NANOS = TimeUnit.MILLISECONDS.toNanos(20);
 
     /** A connection. Its methods are called in separate tasks, or from {@link Account#check}. */
@@ -318,9 +320,7 @@ public final class InputBudget {
 
         private boolean takeTurn() {
             boolean extra = !hasFreeTurn(tenant, user);
-            if (extra
-                    && (client.awaitsConsumers() || (usedBytes > EXTRA_TURN_BUDGETS * limitBytes && !client.consumes())
-                            || !tenant.turns.stream().allMatch(each -> each.client.awaitsConsumers()))) {
+            if (extra && !mayTakeExtraTurn()) {
                 return false;
             }
             hasExtraTurn = extra;
@@ -328,6 +328,12 @@ public final class InputBudget {
             turns++;
             user.turns++;
             return true;
+        }
+
+        private boolean mayTakeExtraTurn() {
+            return !client.awaitsConsumers()
+                    && usedBytes <= (client.consumes() ? CONSUMER_EXTRA_TURN_BUDGETS : EXTRA_TURN_BUDGETS) * limitBytes
+                    && tenant.turns.stream().allMatch(each -> each.client.awaitsConsumers());
         }
 
         private void endTurn() {
