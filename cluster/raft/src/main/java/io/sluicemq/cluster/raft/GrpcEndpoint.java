@@ -200,12 +200,14 @@ final class GrpcEndpoint implements ServerFactory, RaftServerRpc {
      * kept for the next round, because TLS handshakes for every round can overload the nodes for good.
      */
     private void reconnectUnlessWorking(RaftPeerId peer) {
-        long now = System.nanoTime();
-        Long connected = voteConnections.get(peer);
-        if (connected == null || now - connected > VOTE_CONNECTION_NANOS) {
-            voteConnections.put(peer, now);
+        // The replacement is atomic, so that a second caller does not close the connection that the first one uses.
+        voteConnections.compute(peer, (_, connected) -> {
+            if (connected != null && System.nanoTime() - connected <= VOTE_CONNECTION_NANOS) {
+                return connected;
+            }
             disconnect(services(), peer);
-        }
+            return System.nanoTime();
+        });
     }
 
     boolean reachesVoter(RaftPeerId peer) {
@@ -244,6 +246,7 @@ final class GrpcEndpoint implements ServerFactory, RaftServerRpc {
     /** Sends a request without a group, which the member refuses. It never disconnects, since an election may run. */
     private boolean testVoteConnection(RaftPeerId peer) {
         var header = RaftRpcRequestProto.newBuilder().setReplyId(peer.toByteString());
+        Long tested = voteConnections.get(peer);
         try {
             services().requestVote(RequestVoteRequestProto.newBuilder().setServerRequest(header).build());
         } catch (IOException | RuntimeException e) {
@@ -251,7 +254,10 @@ final class GrpcEndpoint implements ServerFactory, RaftServerRpc {
                 voteConnections.put(peer, System.nanoTime());
                 return true;
             }
-            voteConnections.remove(peer);
+            // The test also fails if a handover replaces the connection, which says nothing about the new one.
+            if (tested != null) {
+                voteConnections.remove(peer, tested);
+            }
         }
         return false;
     }
