@@ -475,9 +475,17 @@ public final class RaftMember implements Closeable {
         return incarnation;
     }
 
-    /** Returns the index at which the log ends. That entry may not be synced yet. */
+    /** Returns the index at which the log ends, or -1 once the server has closed it. That entry may not be synced yet. */
     public long lastIndex() {
-        return division.getRaftLog().getNextIndex() - 1;
+        try {
+            return division.getRaftLog().getNextIndex() - 1;
+        } catch (IllegalStateException e) {
+            // Another thread can stop the server at any time, so a check before the call would not suffice.
+            if (division.getRaftLog().isOpened()) {
+                throw e;
+            }
+            return RaftLog.INVALID_LOG_INDEX;
+        }
     }
 
     public long commitIndex() {

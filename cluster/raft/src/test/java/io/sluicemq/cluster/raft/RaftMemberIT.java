@@ -54,7 +54,8 @@ class RaftMemberIT implements RaftEvents, ReplicaListener, ConsensusLog {
         files.createReplica(Map.of());
         directory.format(StoredMembership.ofFounder(identity.memberId()));
         replica = files.openReplica(this);
-        var options = new RaftMember.Options(new InetSocketAddress("127.0.0.1", 0), Duration.ofMillis(500), 1);
+        // Ratis steps down after a pause of the JVM that exceeds the election timeout.
+        var options = new RaftMember.Options(new InetSocketAddress("127.0.0.1", 0), Duration.ofSeconds(3), 1);
         member = new RaftMember(identity, directory, replica, network, options, this);
         member.start();
         Awaitility.await().until(member::isReadyLeader);
@@ -107,6 +108,16 @@ class RaftMemberIT implements RaftEvents, ReplicaListener, ConsensusLog {
                 RaftGroupId.valueOf(identity.clusterId()));
 
         assertThat(RatisInternals.cacheEvictionThreads(id)).hasSize(1);
+    }
+
+    /** The health monitor may still observe a member that another thread stops, and an exception would be fatal. */
+    @Test
+    void shouldRemainObservableAfterItHasStopped() throws IOException {
+        member.close();
+
+        assertThat(member.lastIndex()).isEqualTo(-1);
+        assertThat(member.syncedIndex(identity.memberId())).isEqualTo(member.commitIndex());
+        assertThat(member.isReadyLeader()).isFalse();
     }
 
     private byte[] createEntry(String document) {
