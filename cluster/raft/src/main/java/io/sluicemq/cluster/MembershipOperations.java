@@ -308,9 +308,10 @@ final class MembershipOperations {
         String id = memberId(node);
         List<String> members = raft.membership().memberIds();
         List<String> remaining = members.stream().filter(other -> !other.equals(id)).toList();
+        boolean wasCatchingUp = isAnyCatchingUp(remaining);
         Optional<String> objection = majority.objection(remaining, node);
         // A member that has just returned learns from the leader's table, a moment later, that it has caught up.
-        if (objection.isPresent() && isAnyCatchingUp(remaining)) {
+        if (objection.isPresent() && (wasCatchingUp || isAnyCatchingUp(remaining))) {
             changes.awaitQuietly(() -> !isAnyCatchingUp(remaining), electionWait);
             objection = majority.objection(remaining, node);
         }
