@@ -77,7 +77,7 @@ public final class ForcedRecovery {
     }
 
     /** Needs no events, because a failed replica also throws from the next apply or flush. */
-    private static final class OfflineListener implements ReplicaListener {
+    static final class OfflineListener implements ReplicaListener {
         @Override
         public void onMarker(LogPosition position) {}
 

@@ -21,6 +21,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.HashMap;
 import java.util.List;
@@ -78,8 +79,9 @@ public final class LocalNodes implements AutoCloseable {
 
     /** Waits until a node has a live epoch. */
     Node leader() {
-        await("a leader", () -> nodes.values().stream().anyMatch(Node::leads));
-        return nodes.values().stream().filter(Node::leads).findFirst().orElseThrow();
+        List<Node> leaders = new ArrayList<>();
+        await("a leader", () -> leaders.addAll(nodes.values().stream().filter(Node::leads).toList()));
+        return leaders.getFirst();
     }
 
     @Override

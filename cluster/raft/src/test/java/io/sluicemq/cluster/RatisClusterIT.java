@@ -12,9 +12,11 @@ import io.sluicemq.cluster.net.NodePayload;
 import io.sluicemq.cluster.storage.DirectoryOrigin;
 import io.sluicemq.cluster.storage.MemberFiles;
 import io.sluicemq.cluster.storage.MemberIdentity;
+import io.sluicemq.cluster.storage.RaftDirectory;
 import io.sluicemq.store.JournalFiles;
 import io.sluicemq.store.disk.DiskFile;
 import io.sluicemq.store.replica.EpochEndedException;
+import io.sluicemq.store.replica.Replica;
 import io.sluicemq.testkit.FreePorts;
 import io.sluicemq.testkit.RunsElections;
 import io.sluicemq.testkit.TestCertificates;
@@ -417,8 +419,10 @@ class RatisClusterIT {
         c.crash();
         a.put("acknowledged");
         b.awaitDocument("acknowledged");
+        a.put("acknowledged, but not applied");
         a.crash();
         b.crash();
+        applyWholeLog(b);
         try (var segments = Files.newDirectoryStream(b.raftFile(""), "log_*")) {
             for (Path segment : segments) {
                 Files.delete(segment);
@@ -427,8 +431,18 @@ class RatisClusterIT {
         b.start();
         c.start();
 
+        assertThat(b.cluster.status().reason()).doesNotContain("corrupt");
         nodes.leader().put("later");
         c.awaitDocument("acknowledged");
+    }
+
+    /** A leader appends probes at any time, so a follower may stop with acknowledged entries that only its log has. */
+    private static void applyWholeLog(LocalNodes.Node stopped) throws IOException {
+        var files = new MemberFiles(stopped.data);
+        try (Replica replica = files.openReplica(new ForcedRecovery.OfflineListener())) {
+            new RaftDirectory(files, stopped.identity().clusterId()).replay(replica.marker(), replica::apply);
+            replica.flush();
+        }
     }
 
     @Test
@@ -471,8 +485,8 @@ class RatisClusterIT {
         b.tls = a.tls;
         c.tls = a.tls;
         d.tls = tls(certificates, "stranger");
-        d.start();
         formCluster();
+        d.start(); // every request for a report now costs a failed handshake, which would slow the formation down
 
         assertThat(a.voters()).containsExactly("a", "b", "c");
         assertThatThrownBy(() -> d.cluster.remove("c")).hasMessageContaining("no leader");
@@ -505,7 +519,8 @@ class RatisClusterIT {
 
     private static MutualTls tls(TestCertificates certificates, String alias) throws Exception {
         char[] password = TestCertificates.PASSWORD.toCharArray();
-        var keys = KeyManagerFactory.getInstance("PKIX");
+        // The broker uses this algorithm too. PKIX would decrypt the private key again for every handshake.
+        var keys = KeyManagerFactory.getInstance(KeyManagerFactory.getDefaultAlgorithm());
         keys.init(KeyStore.getInstance(certificates.keyStore(alias).toFile(), password), password);
         var trust = TrustManagerFactory.getInstance("PKIX");
         trust.init(KeyStore.getInstance(certificates.trustStore().toFile(), password));

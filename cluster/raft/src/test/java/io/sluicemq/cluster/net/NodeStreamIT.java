@@ -181,7 +181,8 @@ class NodeStreamIT implements NodeHandler {
 
     private static void useCertificate(NodeNetwork node, TestCertificates certificates, String alias) throws Exception {
         char[] password = TestCertificates.PASSWORD.toCharArray();
-        var keys = KeyManagerFactory.getInstance("PKIX");
+        // The broker uses this algorithm too. PKIX would decrypt the private key again for every handshake.
+        var keys = KeyManagerFactory.getInstance(KeyManagerFactory.getDefaultAlgorithm());
         keys.init(KeyStore.getInstance(certificates.keyStore(alias).toFile(), password), password);
         var trust = TrustManagerFactory.getInstance("PKIX");
         trust.init(KeyStore.getInstance(certificates.trustStore().toFile(), password));
