@@ -73,6 +73,7 @@ final class LoopOwnership {
      */
     private final class PollObserver implements IoHandler, IoHandlerContext {
         private final IoHandler handler;
+        private final DisconnectPacer disconnects = new DisconnectPacer();
 
         // Confined to the loop's own thread.
         private @Nullable IoHandlerContext context;
@@ -86,6 +87,7 @@ final class LoopOwnership {
         @Override
         public int run(IoHandlerContext loopContext) {
             context = loopContext;
+            disconnects.beforePoll();
             try {
                 return handler.run(this);
             } finally {
@@ -155,7 +157,7 @@ final class LoopOwnership {
 
         @Override
         public IoRegistration register(IoHandle handle) throws Exception {
-            return handler.register(handle);
+            return handler.register(disconnects.pace(handle));
         }
 
         @Override

@@ -49,6 +49,7 @@ final class SocketOutput {
     private boolean transferring;
     private boolean lastWritable = true;
     private boolean blocked;
+    private boolean suspended;
     private boolean ended;
     private long sentBytes;
     /** The total output that {@link #unflushed} has been charged for. */
@@ -90,6 +91,21 @@ final class SocketOutput {
         blocked = false;
     }
 
+    /**
+     * Holds the output while the {@link DisconnectPacer} postpones the peer's disconnect. A delivery would count as failed, and
+     * a write error would discard the unread input.
+     *
+     * @return false for the cluster's sockets, which never wait for those of clients
+     */
+    boolean trySuspend() {
+        suspended = !account.servesCluster();
+        return suspended;
+    }
+
+    void resume() {
+        suspended = false;
+    }
+
     ByteBuf out() {
         loop.assertCurrent();
         unflushed.beforeWrite(this);
@@ -111,7 +127,7 @@ final class SocketOutput {
                 || channel.bytesBeforeUnwritable() <= output.bufferedBytes()) {
             return false;
         }
-        if (unflushed.limitsOutput(encrypts) && !mayFillChunk()) {
+        if (suspended || (unflushed.limitsOutput(encrypts) && !mayFillChunk())) {
             deferred = true;
             scheduleFlush(); // its turn resumes the engine
             return false;
@@ -250,6 +266,10 @@ final class SocketOutput {
     }
 
     private void onFlushTurn() {
+        if (suspended) {
+            loop.atIterationEnd(flushTask);
+            return;
+        }
         awaitsFlushTurn = false;
         boolean owed = deferred;
         deferred = false;
