@@ -2,6 +2,7 @@ package io.sluicemq.protocol.common.consumer;
 
 import io.sluicemq.base.LoopOwned;
 import java.lang.ref.WeakReference;
+import java.util.Arrays;
 import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
@@ -76,17 +77,9 @@ public final class UnackedDeliveries<D, C extends @Nullable Object> {
         if (ring == null) {
             ring = new Ring(new long[capacity], new Object[capacity], new Object[capacity]);
         }
-        int to = 0;
-        for (int slot = 0; slot < slots; slot++) {
-            int from = index(slot);
-            if (deliveries[from] != null) {
-                ring.ids[to] = ids[from];
-                ring.deliveries[to] = deliveries[from];
-                ring.consumers[to++] = consumers[from];
-                deliveries[from] = null;
-                consumers[from] = null;
-            }
-        }
+        int beforeWrap = Math.min(slots, ids.length - head);
+        int moved = moveEntries(head, head + beforeWrap, ring, 0);
+        moveEntries(0, slots - beforeWrap, ring, moved);
         if (unused != null) {
             unused[Integer.numberOfTrailingZeros(capacity)] = null;
             unused[Integer.numberOfTrailingZeros(ids.length)] = new Ring(ids, deliveries, consumers);
@@ -96,6 +89,31 @@ public final class UnackedDeliveries<D, C extends @Nullable Object> {
         consumers = ring.consumers;
         head = 0;
         slots = live;
+    }
+
+    /**
+     * Moves the entries between two array indexes, and returns the next free index of the target. It copies whole runs, because
+     * a large ring is resized too rarely for the JIT, and each single store would pay the garbage collector's write barrier.
+     */
+    private int moveEntries(int start, int end, Ring target, int targetStart) {
+        int to = targetStart;
+        int from = start;
+        while (from < end) {
+            int runEnd = live == slots ? end : from;
+            while (runEnd < end && deliveries[runEnd] != null) {
+                runEnd++;
+            }
+            if (runEnd > from) {
+                System.arraycopy(ids, from, target.ids, to, runEnd - from);
+                System.arraycopy(deliveries, from, target.deliveries, to, runEnd - from);
+                System.arraycopy(consumers, from, target.consumers, to, runEnd - from);
+                to += runEnd - from;
+            }
+            from = runEnd + 1;
+        }
+        Arrays.fill(deliveries, start, end, null);
+        Arrays.fill(consumers, start, end, null);
+        return to;
     }
 
     private @Nullable Ring[] spares() {
