@@ -7,6 +7,8 @@ import com.rabbitmq.client.ConnectionFactory;
 import com.rabbitmq.client.ShutdownSignalException;
 import io.sluicemq.campaign.noisy.ExhaustionPlan.Noise;
 import io.sluicemq.campaign.noisy.WorkloadClients.ClientTask;
+import io.sluicemq.harness.BrokerUnderTest;
+import io.sluicemq.harness.RawAmqp091Client;
 import io.sluicemq.testkit.ShortWait;
 import io.sluicemq.testkit.TestDeadline;
 import java.io.IOException;
@@ -15,6 +17,8 @@ import java.net.InetSocketAddress;
 import java.nio.channels.SocketChannel;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.BitSet;
+import java.util.Collections;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.Future;
@@ -177,15 +181,40 @@ final class ExhaustionWorkload {
             channel.queueBind(queue, "amq.topic", "#");
             subscribed = channel::isOpen;
         }
-        try (Connection producer = connectAmqp(broker, USER, "producer")) {
-            Channel channel = producer.createChannel();
-            channel.confirmSelect();
-            byte[] body = new byte[variant == 1 ? 1 : 50_000];
+        publishWhile(subscribed, new byte[variant == 1 ? 1 : 50_000], variant == 1 ? 2_000 : 50);
+    }
+
+    /**
+     * Sends each batch in one write. The keys of a last-value queue fill its share only after 360,000 messages, and one write for
+     * each would take minutes beside the threads of a storm.
+     */
+    private void publishWhile(BooleanSupplier subscribed, byte[] body, int batchMessages) throws IOException {
+        try (RawAmqp091Client producer = RawAmqp091Client.dial(broker.port())) {
+            producer.send(RawAmqp091Client.HEADER);
+            producer.expect(0, AMQP.Connection.Start.class);
+            producer.send(0, RawAmqp091Client.startOk(Map.of("connection_name", "producer"), "PLAIN",
+                    "\0" + USER + "\0" + USER));
+            AMQP.Connection.Tune offer = producer.expect(0, AMQP.Connection.Tune.class);
+            producer.tuneAndOpen(BrokerUnderTest.at(broker.port()), offer.getChannelMax(), offer.getFrameMax(), 0);
+            producer.channel(1).send(1, new AMQP.Confirm.Select.Builder().build());
+            producer.expect(1, AMQP.Confirm.SelectOk.class);
+            byte[] method = RawAmqp091Client.bytes(1,
+                    new AMQP.Basic.Publish.Builder().exchange("amq.topic").routingKey("readers").build());
+            byte[] content = RawAmqp091Client.bytes(RawAmqp091Client.frame(AMQP.FRAME_BODY, 1, body));
+            BitSet unconfirmed = new BitSet();
             for (int sent = 0; subscribed.getAsBoolean() && (long) sent * body.length < DISK_BYTES;) {
-                for (int i = 0; i < (variant == 1 ? 2_000 : 50); i++) {
-                    channel.basicPublish("amq.topic", "readers", withKey(sent++, false), body);
+                List<byte[]> frames = new ArrayList<>();
+                for (int i = 0; i < batchMessages; i++) {
+                    unconfirmed.set(++sent);
+                    Collections.addAll(frames, method,
+                            RawAmqp091Client.bytes(withKey(sent, false).toFrame(1, body.length)), content);
                 }
-                channel.waitForConfirmsOrDie();
+                producer.send(frames.toArray(byte[][]::new));
+                while (!unconfirmed.isEmpty()) {
+                    AMQP.Basic.Ack confirm = producer.expect(1, AMQP.Basic.Ack.class);
+                    int tag = Math.toIntExact(confirm.getDeliveryTag());
+                    unconfirmed.clear(confirm.getMultiple() ? 0 : tag, tag + 1);
+                }
                 clients.recordProgress();
             }
         }
