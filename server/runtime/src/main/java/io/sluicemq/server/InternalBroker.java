@@ -62,6 +62,11 @@ public final class InternalBroker implements AutoCloseable {
         return runtime.reloader();
     }
 
+    /** Whether the site is fenced, or will be when its cluster has a leader. Waits for the first probe of the other site. */
+    public boolean isFenced() {
+        return runtime.site().isFenced() || runtime.site().source().comparedState().isFenced();
+    }
+
     /** The HTTP endpoint, such as {@code http://127.0.0.1:15672}; empty if HTTP is disabled. */
     public Optional<String> httpUri() {
         return runtime.management().httpView().map(InternalBroker::uri);

@@ -71,7 +71,7 @@ public final class StandaloneServer {
     /**
      * Runs a broker. Returns only if startup or the journal fails, or after an unexpected exception.
      *
-     * @param out receives the ready line
+     * @param out receives the ready line, or a line that says that the site is fenced
      * @param err receives startup errors, and is flushed before the ready line and the exit, so that a queued log can drain
      * @return {@link #EXIT_USAGE} or {@link #EXIT_FAILED}
      */
@@ -147,9 +147,13 @@ public final class StandaloneServer {
                         broker.users().list().stream().map(UserView::name).toList()),
                 loaded.memoryPlan().describe());
         err.flush();
-        out.println(readyLine(broker, ManagementFactory.getRuntimeMXBean().getUptime()));
-        if (hook != null) {
-            hook.readyLines().forEach(out::println);
+        if (broker.isFenced()) { // scripts start their clients when they see a ready line
+            out.println("SluiceMQ is fenced and serves no clients (data in " + dataPath(broker) + ")");
+        } else {
+            out.println(readyLine(broker, ManagementFactory.getRuntimeMXBean().getUptime()));
+            if (hook != null) {
+                hook.readyLines().forEach(out::println);
+            }
         }
         out.flush();
         HeapTrimmer.install();
@@ -210,10 +214,12 @@ public final class StandaloneServer {
     /** @param millis the time since the JVM started */
     static String readyLine(InternalBroker broker, long millis) {
         String addresses = String.join(", ", broker.uris());
+        return "SluiceMQ ready in " + millis + " ms: " + addresses + " (data in " + dataPath(broker) + ")";
+    }
+
+    private static String dataPath(InternalBroker broker) {
         Path data = broker.data().orElseThrow();
-        String shown =
-                data.isAbsolute() || data.startsWith(".") || data.startsWith("..") ? data.toString() : "./" + data;
-        return "SluiceMQ ready in " + millis + " ms: " + addresses + " (data in " + shown + ")";
+        return data.isAbsolute() || data.startsWith(".") || data.startsWith("..") ? data.toString() : "./" + data;
     }
 
     /** Handles SIGHUP; the outcome is only logged. */

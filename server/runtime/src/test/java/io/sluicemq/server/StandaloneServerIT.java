@@ -5,6 +5,9 @@ import static org.assertj.core.api.Assertions.assertThat;
 import com.rabbitmq.client.Connection;
 import com.rabbitmq.client.ConnectionFactory;
 import com.rabbitmq.client.ShutdownSignalException;
+import io.sluicemq.cluster.standby.SiteHistory;
+import io.sluicemq.cluster.standby.SiteState;
+import io.sluicemq.datadir.DataDirectory;
 import io.sluicemq.metadata.config.LimitConfigKeys;
 import io.sluicemq.metadata.config.ServerConfig;
 import io.sluicemq.metadata.config.format.ConfigException;
@@ -26,6 +29,8 @@ import java.util.regex.Pattern;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.EnumSource;
 
 @Tag("full")
 class StandaloneServerIT {
@@ -57,6 +62,23 @@ class StandaloneServerIT {
             assertThat(process.exitCode()).isZero();
             assertThat(process.nextLine()).as("a second line on standard output").isNull();
             assertThat(dir.resolve("data/sluicemq.lock")).isEmptyFile();
+        }
+    }
+
+    @ParameterizedTest
+    @EnumSource(names = {"FENCED", "SUPERSEDED"})
+    void shouldNotPrintTheReadyLineAtAFencedSite(SiteState.Role role) throws Exception {
+        Path data = dir.resolve("data");
+        InternalBroker.builder().port(0).data(data).start().close();
+        Files.writeString(data.resolve(DataDirectory.SITE_FILE),
+                SiteHistory.EMPTY.withState(new SiteState(role, 1, 0, 0, 1, 0, SiteState.Renewal.NONE)).text());
+
+        try (ChildJvm process = ChildJvm.start(dir, ServeMain.class, "port=0")) {
+            assertThat(process.nextLine()).isEqualTo("SluiceMQ is fenced and serves no clients (data in ./data)");
+            process.terminate();
+
+            assertThat(process.exitCode()).isZero();
+            assertThat(process.nextLine()).as("a second line on standard output").isNull();
         }
     }
 

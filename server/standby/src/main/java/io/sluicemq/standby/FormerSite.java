@@ -214,7 +214,7 @@ record FormerSite(String name, long sharedRun, long fork, boolean replicated) {
                     StandardCopyOption.REPLACE_EXISTING);
         }
         StandbyDirectory.write(directory, DataDirectory.SITE_FILE,
-                SiteHistory.EMPTY.withState(SiteState.INITIAL.beginFence(null)).text());
+                SiteHistory.EMPTY.withState(SiteState.EXPORTING).text());
         long fork = read(directory).fork;
         // The messages of a transaction precede its commit. If commits may have been deleted, any of them can be late.
         AtomicLong committedLate = new AtomicLong(fork);

@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
 
+import ch.qos.logback.classic.Level;
 import com.rabbitmq.client.AMQP;
 import com.rabbitmq.client.Channel;
 import com.rabbitmq.client.Connection;
@@ -27,6 +28,7 @@ import io.sluicemq.server.StandbySettings;
 import io.sluicemq.server.StartupException;
 import io.sluicemq.standby.StandbyPromotion.Consent;
 import io.sluicemq.testkit.FreePorts;
+import io.sluicemq.testkit.LogCapture;
 import io.sluicemq.testkit.MetricsPortAssertions;
 import io.sluicemq.testkit.RunsElections;
 import io.sluicemq.testkit.TcpProxy;
@@ -78,8 +80,9 @@ class StandbyIT {
             assertThatThrownBy(() -> publish(a, 1)).isInstanceOf(IOException.class);
             assertThat(promote("b", Consent.LOSSLESS)).isZero();
         }
-        try (InternalBroker a = serve("a")) {
+        try (var log = new LogCapture(); InternalBroker a = serve("a")) {
             assertThatThrownBy(() -> publish(a, 1)).isInstanceOf(IOException.class);
+            assertThat(log.messages(Level.WARN)).anyMatch(line -> line.contains("This site is fenced"));
         }
         try (InternalBroker b = serve("b")) {
             assertThat(publish(b, 1)).isEqualTo(106);
@@ -102,7 +105,10 @@ class StandbyIT {
             awaitCopy(b);
         }
         Path export = directory.resolve("export");
-        assertThat(UnreplicatedExport.run(data("b").resolve("former-site-1"), export, out, out)).isZero();
+        try (var log = new LogCapture()) {
+            assertThat(UnreplicatedExport.run(data("b").resolve("former-site-1"), export, out, out)).isZero();
+            assertThat(log.messages(Level.WARN)).noneMatch(line -> line.contains("This site is fenced"));
+        }
         assertThat(Files.readAllLines(export.resolve("2-orders.jsonl")))
                 .filteredOn(line -> !line.startsWith("{\"body\"")).hasSize(3);
         assertThat(Files.readAllLines(export.resolve("1-amq.delayed.later.jsonl"))).singleElement().asString()
@@ -410,6 +416,29 @@ class StandbyIT {
             copyOnce("x");
         }
         assertThat(UnreplicatedExport.run(data("y").resolve("former-site-1"), data("export"), out, out)).isZero();
+    }
+
+    @Test
+    @Tag("full")
+    void shouldKnowWithoutAMajorityThatItsClusterIsSuperseded() throws Exception {
+        Object[] ports = Stream.generate(FreePorts::next).limit(9).toArray();
+        String node = "{host: 127.0.0.1, port: %d, transfer-port: %d, forward-port: %d}";
+        String nodes = ("nodes: {x: " + node + ", y: " + node + "}").formatted(ports);
+        String keys = "standby: {port: %d, sources: ['127.0.0.1:%d']}\ncluster: {node: %s, election-timeout: 3s, %s}";
+        configure("x", keys.formatted(ports[6], ports[8], "x", nodes));
+        configure("y", keys.formatted(ports[7], ports[8], "y", nodes));
+        configure("b", "standby: {port: %d, sources: ['127.0.0.1:%d', '127.0.0.1:%d']}"
+                .formatted(ports[8], ports[6], ports[7]));
+        try (InternalBroker x = serve("x"); InternalBroker _ = serve("y")) {
+            x.cluster().orElseThrow().init();
+            copyOnce("b");
+            assertThat(x.isFenced()).isFalse();
+        }
+        assertThat(promote("b", Consent.ACCEPT_LOSS)).isZero();
+        try (InternalBroker b = serve("b"); InternalBroker x = serve("x")) {
+            await().until(x::isFenced); // the first probe can time out on a busy machine
+            assertThat(b.isFenced()).isFalse();
+        }
     }
 
     @Test

@@ -29,6 +29,12 @@ public record SiteState(
     /** The state of a directory without data. */
     public static final SiteState EMPTY = INITIAL.withRole(Role.EMPTY);
 
+    /**
+     * The state of a former site's directory during an export, which must serve no clients. A site that was fenced for a
+     * switch differs from it, because it has a lineage.
+     */
+    public static final SiteState EXPORTING = INITIAL.withRole(Role.FENCING);
+
     private static final long PROVISIONAL = -1;
     private static final long MICROS_PER_SECOND = 1_000_000;
 

@@ -130,6 +130,11 @@ public final class SourceSite {
         return serving instanceof Serving current ? current.state() : documents.storedState();
     }
 
+    /** Includes a successor that no leader has stored yet. Waits for the first comparison of this process. */
+    public SiteState comparedState() {
+        return state().compare(others());
+    }
+
     private List<SiteState> others() {
         return monitor instanceof SiteMonitor running ? running.others() : List.of();
     }
@@ -183,7 +188,7 @@ public final class SourceSite {
         }
         if (state.role() == SiteState.Role.SUPERSEDED) {
             logSuperseded(state);
-        } else if (state.isFenced()) {
+        } else if (state.isFenced() && !previous.state().equals(SiteState.EXPORTING)) {
             LogEvent.SITE_FENCED.log(LOG, "This site is fenced, and serves no clients");
         }
         closed = state.isFenced();
