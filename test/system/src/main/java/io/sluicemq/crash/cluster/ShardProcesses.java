@@ -322,11 +322,11 @@ final class ShardProcesses {
         cluster.await(method + " " + path + " succeeds", () -> request(method, path, body) != null);
     }
 
-    private String leader() throws IOException {
+    String leader() throws IOException {
         return cluster.status(cluster.nodes.getFirst()).path("leader").asString("");
     }
 
-    private JsonNode get(String path) throws IOException {
+    JsonNode get(String path) throws IOException {
         return request("GET", path, null);
     }
 

@@ -48,17 +48,19 @@ public final class SoakCampaign implements Callable<Integer> {
     /** Long enough for the pauses of sampling and of a busy machine not to cause elections. */
     private static final Duration ELECTION_TIMEOUT = Duration.ofSeconds(5);
 
-    /** The second option enables the optimizing compiler, which other campaigns disable. */
-    private static final List<String> JVM_OPTIONS = List.of("-Xmx512m", "-XX:TieredStopAtLevel=4");
+    /** The calibration needs it. At a low fixed rate, it costs each restarted broker more CPU time than it saves. */
+    private static final String OPTIMIZING_COMPILER = "-XX:TieredStopAtLevel=4";
 
     @Option(names = "--minutes", paramLabel = "N", description = "Duration, without warm-up and calibration.")
     private int minutes = 60;
 
     @Option(names = "--warmup", paramLabel = "SECONDS",
-            description = "Duration of the warm-up at saturation. The calibration takes a further quarter of it.")
+            description = "Duration of the warm-up. The calibration takes a further quarter of it.")
     private int warmupSeconds = 120;
 
-    @Option(names = "--rate", paramLabel = "N", description = "Messages per second, instead of the calibration.")
+    @Option(names = "--rate", paramLabel = "N",
+            description = "Messages per second, for a small or busy machine. The brokers are"
+                    + " never saturated, and run without the optimizing compiler.")
     private Integer rate;
 
     @Option(names = "--min-rate-percent", paramLabel = "N",
@@ -135,14 +137,21 @@ public final class SoakCampaign implements Callable<Integer> {
         for (String node : cluster.nodes) {
             Files.writeString(cluster.config(node), bridge, StandardOpenOption.APPEND);
         }
-        List<String> options = new ArrayList<>(JVM_OPTIONS);
+        List<String> options = new ArrayList<>(List.of("-Xmx512m"));
+        if (rate == null) {
+            options.add(OPTIMIZING_COMPILER);
+        }
         options.addAll(ResourceSample.JVM_OPTIONS);
         cluster.useCommand(BrokerJvm.uncachedCommand(options.toArray(String[]::new)));
         cluster.enableDiskFaults();
         cluster.start(REMOTE);
         shards.startAll();
+        cluster.awaitStarted();
         cluster.initialize();
         shards.awaitHealthy();
+        if (rate != null) {
+            workload.pace(rate);
+        }
         workload.start();
         workload.awaitProgress();
     }
@@ -181,8 +190,9 @@ public final class SoakCampaign implements Callable<Integer> {
                 restartNodes(round);
             }
             if (round == rounds / 4 + 1 || round == rounds * 3 / 4) { // once in each half, whose samples are compared
-                System.out.printf("Filled the disks with %,d MiB and drained them%n",
-                        new DiskFillCycle(cluster, workload).run() >> 20);
+                long bytes = new DiskFillCycle(cluster, shards, workload).run();
+                System.out.printf("%tT filled the disks with %,d MiB and drained them%n", System.currentTimeMillis(),
+                        bytes >> 20);
                 diskFills++;
             }
             long end = progress.getFirst().nanos() + round * roundNanos;
@@ -206,11 +216,12 @@ public final class SoakCampaign implements Callable<Integer> {
                     () -> cluster.admin(node, "can-stop", node).path("can_stop").asBoolean());
             cluster.stop(node);
             cluster.start(node);
+            cluster.awaitStarted();
             shards.awaitHealthy();
             workload.awaitProgress();
         }
         rollingRestarts++;
-        System.out.println("Restarted the nodes " + nodes);
+        System.out.printf("%tT restarted the nodes %s%n", System.currentTimeMillis(), nodes);
     }
 
     /** The single shard is killed only in the first half, so that a leak in it shows in the second. */
@@ -237,6 +248,7 @@ public final class SoakCampaign implements Callable<Integer> {
             case KILL_SINGLE_SHARD -> {
                 cluster.kill(FIRST_SINGLE);
                 cluster.start(FIRST_SINGLE);
+                cluster.awaitStarted();
                 shards.awaitHealthy(); // a slow start must not use up the clients' timeout
             }
         }
@@ -244,12 +256,14 @@ public final class SoakCampaign implements Callable<Integer> {
         workload.awaitProgress();
         double seconds = (System.nanoTime() - start) / 1e9;
         shards.startAll();
+        cluster.awaitStarted();
         return seconds;
     }
 
     /** The queues are empty during the samples, so that a backlog cannot look like a leak or hide one. */
-    private void auditAndSample(int round) throws InterruptedException {
+    private void auditAndSample(int round) throws IOException, InterruptedException {
         workload.audit();
+        cluster.checkLogs();
         String leader = shards.awaitHealthy();
         for (String node : cluster.nodes.stream().filter(node -> !node.equals(leader)).toList()) {
             sample(round, node, "Follower");

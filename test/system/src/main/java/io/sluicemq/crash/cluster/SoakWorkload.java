@@ -24,7 +24,7 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ThreadLocalRandom;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
-import java.util.function.LongSupplier;
+import java.util.function.ToLongFunction;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
@@ -50,6 +50,9 @@ final class SoakWorkload implements AutoCloseable {
 
     /** How far a paced producer may be ahead of its own consumer. */
     private static final int MAX_BACKLOG = 10_000;
+
+    /** A slow producer waits for this many messages, because a replicated sync for each would saturate a small machine. */
+    private static final int PACED_BATCH = 10;
 
     private static final int PAUSE_MILLIS = 50;
     private static final int MAX_CONNECTION_SECONDS = 120;
@@ -102,8 +105,9 @@ final class SoakWorkload implements AutoCloseable {
     private final AtomicInteger publishing = new AtomicInteger();
 
     /** The number of confirmed messages that each producer should have reached by now; null to saturate. */
-    private volatile LongSupplier schedule;
+    private volatile ToLongFunction<Flow> schedule;
 
+    private volatile int pauseMillis = PAUSE_MILLIS;
     private volatile boolean auditing;
     private volatile boolean closed;
 
@@ -112,7 +116,7 @@ final class SoakWorkload implements AutoCloseable {
         this.errors = new PrintStream(Files.newOutputStream(cluster.log("clients")));
     }
 
-    /** Declares the queues and subscriptions, and starts the clients at the highest rate that the consumers sustain. */
+    /** Declares the queues and subscriptions, and starts the clients, which saturate the brokers until {@link #pace}. */
     void start() throws InterruptedException {
         for (Flow flow : flows) {
             cluster.await(flow.name() + " is declared", () -> declare(flow, flow.from()) && declare(flow, flow.to()));
@@ -212,14 +216,14 @@ final class SoakWorkload implements AutoCloseable {
             publishing.decrementAndGet();
         }
         if (count < MAX_PUBLISH_BATCH) {
-            Thread.sleep(PAUSE_MILLIS);
+            Thread.sleep(pauseMillis);
         }
         return count > 0;
     }
 
     private long limit(Flow flow) {
-        return schedule instanceof LongSupplier due
-                ? Math.min(due.getAsLong(), flow.ledger().consumed() + MAX_BACKLOG)
+        return schedule instanceof ToLongFunction<Flow> due
+                ? Math.min(due.applyAsLong(flow), flow.ledger().consumed() + MAX_BACKLOG)
                 : flows.stream().mapToInt(each -> each.ledger().consumed()).min().orElseThrow() + MAX_LEAD;
     }
 
@@ -256,8 +260,10 @@ final class SoakWorkload implements AutoCloseable {
     /** Limits the sum of all rates from now on. A producer that falls behind this schedule catches up. */
     void pace(double perSecond) {
         long start = System.nanoTime();
-        long before = confirmed() / flows.size();
-        schedule = () -> before + (long) ((System.nanoTime() - start) / 1e9 * perSecond / flows.size());
+        Map<Flow, Integer> before =
+                flows.stream().collect(Collectors.toMap(flow -> flow, flow -> flow.ledger().confirmed()));
+        pauseMillis = Math.clamp((long) (1_000 * PACED_BATCH * flows.size() / perSecond), PAUSE_MILLIS, 1_000);
+        schedule = flow -> before.get(flow) + (long) ((System.nanoTime() - start) / 1e9 * perSecond / flows.size());
     }
 
     /** Waits until every client has completed another operation. */
