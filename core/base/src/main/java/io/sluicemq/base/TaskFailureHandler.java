@@ -1,7 +1,9 @@
 package io.sluicemq.base;
 
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicReference;
 import java.util.concurrent.atomic.LongAdder;
+import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -14,9 +16,29 @@ public final class TaskFailureHandler {
 
     private static final Logger LOG = LoggerFactory.getLogger(TaskFailureHandler.class);
 
-    private final LogRateLimiter limiter = new LogRateLimiter(TimeUnit.SECONDS.toNanos(10), 10);
-    private final LongAdder count = new LongAdder();
-    private volatile @Nullable Throwable last;
+    private final LogRateLimiter limiter;
+    private final LongAdder count;
+    private final AtomicReference<@Nullable Throwable> last;
+    private final Predicate<Throwable> expected;
+
+    public TaskFailureHandler() {
+        this.limiter = new LogRateLimiter(TimeUnit.SECONDS.toNanos(10), 10);
+        this.count = new LongAdder();
+        this.last = new AtomicReference<>();
+        this.expected = _ -> false;
+    }
+
+    private TaskFailureHandler(TaskFailureHandler shared, Predicate<Throwable> expected) {
+        this.limiter = shared.limiter;
+        this.count = shared.count;
+        this.last = shared.last;
+        this.expected = shared.expected.or(expected);
+    }
+
+    /** Returns a view of this handler that does not count the matching exceptions, and logs them only at DEBUG. */
+    public TaskFailureHandler except(Predicate<Throwable> expected) {
+        return new TaskFailureHandler(this, expected);
+    }
 
     /** Runs {@code task} and records any exception instead of propagating it. */
     public void runGuarded(Runnable task) {
@@ -29,7 +51,11 @@ public final class TaskFailureHandler {
 
     /** Logs and counts a failure that was caught elsewhere. */
     public void record(Throwable failure) {
-        last = failure;
+        if (expected.test(failure)) {
+            LOG.debug("An event loop abandoned a task: {}", failure.toString());
+            return;
+        }
+        last.set(failure);
         count.increment();
         LogEvent.TASK_FAILED.log(LOG, limiter, System.nanoTime(),
                 "Event loop task failed with an internal error; the loop continues", failure);
@@ -41,6 +67,6 @@ public final class TaskFailureHandler {
 
     /** The latest failure; null while there is none. */
     public @Nullable Throwable last() {
-        return last;
+        return last.get();
     }
 }

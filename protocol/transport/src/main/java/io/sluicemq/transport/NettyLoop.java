@@ -40,8 +40,9 @@ final class NettyLoop implements Loop {
         this.unflushed = new UnflushedOutput(this, maxUnflushedBytes);
         this.index = index;
         this.eventLoop = eventLoop;
-        this.failures = failures;
-        this.iteration = new DeferredLoopWork(this, this::requestEnd, this::runGuarded, this::sendBatch);
+        // The loops of a group stop one after another, so a last task may find that its target has terminated.
+        this.failures = failures.except(e -> e instanceof RejectedExecutionException && isGroupStopping());
+        this.iteration = new DeferredLoopWork(this, this::requestEnd, this.failures::runGuarded, this::sendBatch);
         eventLoop.onEnd(this::end);
     }
 
@@ -64,21 +65,8 @@ final class NettyLoop implements Loop {
     public void execute(Runnable task) {
         eventLoop.execute(() -> {
             executed++;
-            runGuarded(task);
+            failures.runGuarded(task);
         });
-    }
-
-    /** The loops of a group stop one after another, so a last task may find that its target has terminated. */
-    private void runGuarded(Runnable task) {
-        try {
-            task.run();
-        } catch (RuntimeException | Error e) {
-            if (e instanceof RejectedExecutionException && isGroupStopping()) {
-                LOG.debug("Event loop {} abandoned a task because another loop has shut down", index);
-            } else {
-                failures.record(e);
-            }
-        }
     }
 
     private boolean isGroupStopping() {
@@ -102,7 +90,7 @@ final class NettyLoop implements Loop {
     @Override
     public Timer schedule(long delayNanos, Runnable task) {
         assertCurrent();
-        ScheduledFuture<?> future = eventLoop.schedule(() -> runGuarded(task), Math.max(0, delayNanos),
+        ScheduledFuture<?> future = eventLoop.schedule(() -> failures.runGuarded(task), Math.max(0, delayNanos),
                 TimeUnit.NANOSECONDS);
         return () -> future.cancel(false);
     }

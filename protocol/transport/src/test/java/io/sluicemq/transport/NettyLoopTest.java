@@ -210,6 +210,21 @@ class NettyLoopTest {
     }
 
     @Test
+    void shouldExcuseOnlyTheRejectedTasksOfConnectionsDuringAShutdown() throws Exception {
+        TaskFailureHandler ofConnections = first.failures();
+        ofConnections.record(new RejectedExecutionException("meant by the test"));
+        assertThat(failures.count()).isOne();
+
+        second.eventLoop().shutdownGracefully(0, 0, SECONDS).sync();
+        ofConnections.runGuarded(() -> second.execute(() -> {}));
+        assertThat(failures.count()).isOne();
+
+        ofConnections.record(new IllegalStateException("meant by the test"));
+        assertThat(failures.count()).isEqualTo(2);
+        assertThat(failures.last()).isInstanceOf(IllegalStateException.class);
+    }
+
+    @Test
     void shouldRunQueuedTasksBeforeClosing() {
         List<Integer> done = Collections.synchronizedList(new ArrayList<>());
         for (int i = 0; i < 1000; i++) {
