@@ -71,6 +71,17 @@ public record PermissionGrant(List<ResourceNamePattern> configure, List<Resource
                 map(read, Object::toString), mapValues(topics, PermissionGrant::patterns));
     }
 
+    /** See {@link PermissionPatterns#hasOnlyTopics}. */
+    public boolean hasOnlyTopics() {
+        return !topics.isEmpty() && patterns().hasOnlyTopics();
+    }
+
+    /** Returns the grants that give access to their virtual hosts. */
+    public static Map<String, VirtualHostPermissions> givingAccess(Map<String, PermissionGrant> byVirtualHost) {
+        return byVirtualHost.entrySet().stream().filter(each -> !each.getValue().hasOnlyTopics())
+                .collect(Collectors.toMap(Map.Entry::getKey, Map.Entry::getValue));
+    }
+
     /** Returns a copy with the topic permission for an exchange replaced, or removed if {@code keys} is null. */
     public PermissionGrant withTopic(String exchange, @Nullable PermissionGrant keys) {
         Map<String, PermissionGrant> all = new HashMap<>(topics);

@@ -25,8 +25,8 @@ final class HttpDifferences {
                     ".* write access to exchange 'amq.default' .*", "403 .* write access to queue .*")),
             inResponse("Declaring an existing queue or exchange", m -> m.in("PUT (queues|exchanges)/.*")
                     && m.isOutcome("ok 204 |.*inequivalent arg.*", "403 forbidden (read|write) access .*")),
-            inState("Topic permissions",
-                    m -> m.is("permissions-status", "404", "200") || m.is("topic-permissions-status", "200", "404")),
+            inState("A topic permission beside three empty permissions",
+                    m -> m.is("permissions", "empty", "404") && "200".equals(m.ourFields().get("topic-permissions"))),
             inOutcome("The tag `monitoring`",
                     m -> !m.in("GET .*") && m.isOutcome(".*", "403 forbidden user 'monitoring' needs the role .*")),
             inResponse("Reading settings", m -> m.in("GET (vhosts/[^/]*|(operator-)?policies/.*|vhost-limits/@)")

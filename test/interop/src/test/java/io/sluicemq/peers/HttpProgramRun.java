@@ -100,10 +100,14 @@ final class HttpProgramRun implements SurfaceRun {
         }
         if (step.action() == Action.PUT && step.target().matches("(queues|exchanges)/.*") && !step.has("durable")) {
             fields.put("default-durable", read(step).path("durable").toString());
-        } else if ((method + " " + step.target()).matches("(PUT topic-|DELETE )permissions/@/@")) {
-            String other = method.equals("PUT") ? "permissions" : "topic-permissions";
-            fields.put(other + "-status",
-                    "" + broker.send("GET", other + "/" + virtualHost + "/" + virtualHost, Map.of()).statusCode());
+        } else if (step.action() != Action.GET && step.target().matches("(topic-)?permissions/@/@")) {
+            for (String list : List.of("permissions", "topic-permissions")) {
+                HttpResponse<String> stored =
+                        broker.send("GET", list + "/" + virtualHost + "/" + virtualHost, Map.of());
+                boolean empty = ManagedBroker.ALL_PERMISSIONS.keySet().stream()
+                        .allMatch(each -> stored.body().contains("\"" + each + "\":\"\""));
+                fields.put(list, empty ? "empty" : "" + stored.statusCode());
+            }
         }
         fields.put(OUTCOME, OK + " " + response.statusCode());
         response.headers().firstValue("Location")

@@ -99,12 +99,12 @@ class AccessTranslationIT extends ImportFixture {
             request("PUT", "permissions/%2F/ann",
                     Map.of("configure_patterns", patterns(), "write_patterns", patterns(), "read_patterns",
                             patterns()));
+            ObjectNode grant = request("GET", "permissions/%2F/ann", Map.of()).asObject().retain(PERMISSIONS);
             request("PUT", "topic-permissions/%2F/ann", Map.of("exchange", pick(List.of("amq.topic", "a")),
                     "write_patterns", patterns(), "read_patterns", patterns()));
             PermissionPatterns before = stored("ann");
 
-            PermissionPatterns after = apply(route, pick(List.of("ann", "ben")),
-                    request("GET", "permissions/%2F/ann", Map.of()).asObject().retain(PERMISSIONS),
+            PermissionPatterns after = apply(route, pick(List.of("ann", "ben")), grant,
                     request("GET", "topic-permissions/%2F/ann", Map.of()).get(0).asObject()
                             .retain("exchange", "write", "read"));
 
@@ -133,6 +133,34 @@ class AccessTranslationIT extends ImportFixture {
 
             assertThat(accessOf(apply(route, "ben", grant, topic))).as("%s %s", grant, topic).isEqualTo(expected);
             revokeAll();
+        }
+    }
+
+    /** In RabbitMQ, permissions and topic permissions are set and removed independently. */
+    @Test
+    void shouldGiveAccessToAVirtualHostOnlyWithPermissions() throws Exception {
+        request("PUT", "users/cay", Map.of("password_hash", "", "tags", ""));
+        ObjectNode topic = JSON.createObjectNode().put("user", "cay").put("vhost", "/").put("exchange", "a")
+                .put("write", "^b").put("read", "");
+        boolean granted = false;
+        boolean restricted = false;
+        for (int round = 0; round < 4 * ROUNDS; round++) {
+            int step = random.nextInt(7);
+            switch (step) {
+                case 0 -> request("PUT", "permissions/%2F/cay", Map.of("configure", "", "write", ".*", "read", ""));
+                case 1 -> request("DELETE", "permissions/%2F/cay", Map.of());
+                case 2 -> request("PUT", "topic-permissions/%2F/cay", topic);
+                case 3 -> request("POST", "definitions", Map.of("topic_permissions", List.of(topic)));
+                case 4 -> request("POST", "definitions", request("GET", "definitions", Map.of()));
+                default -> request("DELETE", "topic-permissions/%2F/cay/a", Map.of());
+            }
+            granted = step == 0 || (granted && step != 1);
+            restricted = step == 2 || step == 3 || (restricted && step < 5);
+
+            var decision = broker.users().explain("cay", "write", "/", "a", "c", "");
+            assertThat(decision.allowed()).as("round %d", round).isEqualTo(granted && !restricted);
+            assertThat(decision.reason().contains("no permissions in vhost")).as("round %d", round).isEqualTo(!granted);
+            assertThat(request("GET", "users/cay/permissions", Map.of())).hasSize(granted ? 1 : 0);
         }
     }
 
@@ -318,6 +346,7 @@ class AccessTranslationIT extends ImportFixture {
     private static void revokeAll() throws Exception {
         for (String user : List.of("ann", "ben")) {
             if (stored(user) != null) {
+                request("DELETE", "topic-permissions/%2F/" + user, Map.of());
                 request("DELETE", "permissions/%2F/" + user, Map.of());
             }
         }

@@ -34,7 +34,7 @@ public interface AccountDirectory {
     /** Replaces the permissions in a virtual host. Topic permissions for other exchanges than those given remain. */
     void grant(String name, String virtualHost, PermissionPatterns patterns, String changedBy);
 
-    /** Removes the access to a virtual host, and its topic permissions. */
+    /** Removes the access to a virtual host. Its topic permissions remain, and restrict a later grant. */
     void revoke(String name, String virtualHost, String changedBy);
 
     /** Replaces the topic permission for one exchange, or removes it if {@code keys} is null. */

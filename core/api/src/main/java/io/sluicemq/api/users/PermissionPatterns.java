@@ -44,4 +44,9 @@ public record PermissionPatterns(
     public PermissionPatterns(List<String> configure, List<String> write, List<String> read) {
         this(configure, write, read, Map.of());
     }
+
+    /** Returns whether there are topic permissions and no others. As in RabbitMQ, they give no access to the host. */
+    public boolean hasOnlyTopics() {
+        return !topics.isEmpty() && configure.isEmpty() && write.isEmpty() && read.isEmpty();
+    }
 }

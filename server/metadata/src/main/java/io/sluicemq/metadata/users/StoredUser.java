@@ -44,18 +44,28 @@ public record StoredUser(
     /** @param keys null removes the topic permission */
     StoredUser withTopic(String virtualHost, String exchange, @Nullable PermissionGrant keys) {
         PermissionGrant grant = permissions.getOrDefault(virtualHost, keys == null ? null : PermissionGrant.EMPTY);
-        return replacing(virtualHost, grant == null ? null : grant.withTopic(exchange, keys));
+        if (grant == null) {
+            return this;
+        }
+        PermissionGrant changed = grant.withTopic(exchange, keys);
+        // An entry without any permissions would give access to the virtual host.
+        return replacing(virtualHost, grant.hasOnlyTopics() && changed.topics().isEmpty() ? null : changed);
     }
 
     /** Keeps the topic permissions for other exchanges. A null grant revokes the access to the virtual host. */
     StoredUser withPermissions(String virtualHost, @Nullable PermissionGrant grant) {
-        if (grant == null) {
-            return replacing(virtualHost, null);
-        }
         Map<String, PermissionGrant> topics =
                 new HashMap<>(permissions.getOrDefault(virtualHost, PermissionGrant.EMPTY).topics());
+        if (grant == null) {
+            return replacing(virtualHost,
+                    topics.isEmpty() ? null : new PermissionGrant(List.of(), List.of(), List.of(), topics));
+        }
         topics.putAll(grant.topics());
         return replacing(virtualHost, new PermissionGrant(grant.configure(), grant.write(), grant.read(), topics));
+    }
+
+    StoredUser withoutVirtualHost(String virtualHost) {
+        return replacing(virtualHost, null);
     }
 
     private StoredUser replacing(String virtualHost, @Nullable PermissionGrant grant) {
@@ -65,7 +75,7 @@ public record StoredUser(
     }
 
     UserAccess access() {
-        return new UserAccess(ImmutableCopy.ofMap(permissions), null, link, role, limits);
+        return new UserAccess(PermissionGrant.givingAccess(permissions), null, link, role, limits);
     }
 
     User toUser() {

@@ -383,7 +383,7 @@ public final class UserRegistry extends EditedAccounts implements UserDirectory,
 
     /** Revokes the permissions of all stored users and groups in a deleted virtual host. */
     public void revokeAll(String virtualHost, String actor) {
-        UnaryOperator<UsersFileContents> revoke = users -> users.map(user -> user.withPermissions(virtualHost, null));
+        UnaryOperator<UsersFileContents> revoke = users -> users.map(user -> user.withoutVirtualHost(virtualHost));
         if (state.stored instanceof UsersFileContents stored && !revoke.apply(stored).equals(stored)) {
             commit(store, actor, (_, users) -> revoke.apply(users));
         }

@@ -174,9 +174,10 @@ public final class UsersFileEditor {
         if (permissions.isEmpty() && user.groups().isEmpty()) {
             out.println("  no permissions");
         }
-        permissions.forEach((host, patterns) -> out.println("  in " + host + ": configure "
-                + text(patterns.configure()) + ", write " + text(patterns.write()) + ", read "
-                + text(patterns.read())));
+        permissions.forEach((host, patterns) -> out.println("  in " + host + (patterns.hasOnlyTopics()
+                ? ": no access"
+                : ": configure " + text(patterns.configure()) + ", write " + text(patterns.write()) + ", read "
+                        + text(patterns.read()))));
         permissions.forEach((host, patterns) -> patterns.topics().forEach((exchange, keys) -> out.println("  topics of "
                 + exchange + " in " + host + ": write " + text(keys.write()) + ", read " + text(keys.read()))));
     }

@@ -39,8 +39,8 @@ class RouteAccessIT {
     private static final String DEFINITIONS = """
         {'vhosts':[{'name':'shop'}],
          'users':[{'name':'ledger','tags':''}], 'groups':[{'name':'ledger'}],
-         'permissions':[{'user':'ledger','vhost':'shop','configure':'','write':'','read':''}],
-         'group_permissions':[{'group':'ledger','vhost':'shop','configure':'','write':'','read':''}],
+         'permissions':[{'user':'ledger','vhost':'shop','configure':'','write':'','read':'^ledger$'}],
+         'group_permissions':[{'group':'ledger','vhost':'shop','configure':'','write':'','read':'^ledger$'}],
          'topic_permissions':[{'user':'ledger','vhost':'shop','exchange':'ledger','write':'','read':''}],
          'group_topic_permissions':[{'group':'ledger','vhost':'shop','exchange':'ledger','write':'','read':''}]}""";
 

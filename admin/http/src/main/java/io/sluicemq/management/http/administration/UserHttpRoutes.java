@@ -213,7 +213,7 @@ public record UserHttpRoutes(Supplier<List<String>> virtualHosts, UserDirectory 
         for (String host : virtualHosts.get()) {
             PermissionPatterns patterns =
                     user.permissions().isEmpty() ? PermissionPatterns.ALL : user.permissions().get().get(host);
-            if (patterns != null) {
+            if (patterns != null && !patterns.hasOnlyTopics()) {
                 all.add(info(user.name(), host, patterns, null));
             }
         }
@@ -333,7 +333,8 @@ public record UserHttpRoutes(Supplier<List<String>> virtualHosts, UserDirectory 
     private boolean grant(ApiRequest call) {
         String host = call.existingVirtualHost();
         UserView user = find(call, accounts);
-        boolean exists = user.permissions().map(Map::keySet).map(hosts -> hosts.contains(host)).orElse(true);
+        boolean exists = user.permissions()
+                .map(all -> all.get(host) instanceof PermissionPatterns old && !old.hasOnlyTopics()).orElse(true);
         PermissionPatterns patterns =
                 readPermissions(call.body(PermissionRequest.class));
         apply(() -> accounts.grant(user.name(), host, patterns, call.actor().toString()));

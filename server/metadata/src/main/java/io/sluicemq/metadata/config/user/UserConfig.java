@@ -37,7 +37,7 @@ public record UserConfig(
 
     private UserAccess permitted() {
         if (permissions != null) {
-            Map<String, VirtualHostPermissions> all = new HashMap<>(permissions);
+            Map<String, VirtualHostPermissions> all = new HashMap<>(PermissionGrant.givingAccess(permissions));
             if (virtualHosts != null) {
                 virtualHosts.forEach(host -> all.putIfAbsent(host, VirtualHostPermissions.NONE));
             }
