@@ -82,8 +82,9 @@ public record PolicyHttpRoutes(ServerAdmin server, boolean operator) {
     }
 
     private void delete(ApiRequest call) {
-        PolicyDefinition policy = require(call);
+        Optional<PolicyDefinition> found = find(call);
         authorize(call);
+        PolicyDefinition policy = found.orElseThrow(() -> call.notFound("policy"));
         ApiException.run(() -> server.provisioning().deletePolicy(call.actor(), policy));
     }
 
