@@ -27,6 +27,10 @@ final class Amqp10Differences {
             inState("A consumer closes with unsettled messages", m -> m.name().equals("received")
                     && m.ourFields().containsKey(Amqp10ProgramRun.CLOSED_CONSUMER)
                     && sorted(m.ours()).equals(sorted(m.theirs()))),
+            inState("Requeued messages wait in a quorum queue", m -> m.field().matches("received\\[\\d quorum]")
+                    && m.ourFields().containsKey(Amqp10ProgramRun.RETURNED_TWICE)
+                    && (sorted(m.ours()).equals(sorted(m.theirs()))
+                            || m.step().has("credits") && m.is("received", "\\[\\w+]", "\\[\\w+]"))),
             inResponse("Delivery counts", m -> m.is("message.x-delivery-count", ".*", ABSENT)
                     || m.name().equals("message.delivery-count") && (m.field().contains(" quorum ") || isOfDeadLetter(m)
                             ? Integer.parseInt(m.theirs()) > Integer.parseInt(m.ours())
@@ -57,6 +61,10 @@ final class Amqp10Differences {
                             || m.is("queue", "\\d+ ready.*", "AmqpException 400")),
             inResponse("Binding a missing queue or exchange",
                     m -> m.in("BIND .*") && m.isStatus("AmqpException 400 .*'no (queue|exchange) .*", MISSING)),
+            inResponse("Removing an absent binding with arguments", m -> m.in("UNBIND .*") && m.step().has("color")
+                    && m.isOutcome("ok ", DENIED + " (read|write) access .*")),
+            inResponse("Consuming from another connection's exclusive queue without permission",
+                    m -> m.in("CONSUME exclusive") && m.isOutcome(DENIED, ".*cannot obtain exclusive access.*")),
             inOutcome("SQL filters", m -> m.step().has("sql") && m.isOutcome(".*", ".*4\\.2.*")));
 
     private Amqp10Differences() {}

@@ -36,6 +36,8 @@ final class Amqp10ProgramRun implements SurfaceRun {
 
     /** Is observed if the step has returned a message to a queue with a delivery limit, at or after a release. */
     static final String RETURNED_AFTER_RELEASE = "returned-after-release";
+    /** Is observed once two steps have returned messages to the quorum queue. */
+    static final String RETURNED_TWICE = "returned-twice";
     /** Is observed if the step has closed a consumer or its connection. */
     static final String CLOSED_CONSUMER = "closed-consumer";
     /** Is observed once the program has declared a quorum queue or a stream. */
@@ -69,6 +71,7 @@ final class Amqp10ProgramRun implements SurfaceRun {
     private boolean hasDeliveryLimit;
     private boolean released;
     private boolean returned;
+    private int returns;
 
     Amqp10ProgramRun(Environment environment, ManagedBroker broker, String virtualHost) {
         this.environment = environment;
@@ -215,7 +218,8 @@ final class Amqp10ProgramRun implements SurfaceRun {
         boolean anonymous = step.has("anonymous");
         String key = step.client() + (anonymous ? "" : " " + step.target() + step.optionsLike("key"));
         Sender sender = senders.remove(key);
-        if (sender == null || sender.closed.isDone()) {
+        boolean reused = sender != null && !sender.closed.isDone();
+        if (!reused) {
             CompletableFuture<Throwable> closed = new CompletableFuture<>();
             PublisherBuilder builder = connection(step.client()).publisherBuilder().listeners(completing(closed));
             if (!anonymous) {
@@ -238,6 +242,10 @@ final class Amqp10ProgramRun implements SurfaceRun {
             return;
         }
         flush(step.client());
+        if (reused && !anonymous) {
+            // A detach follows if the destination was deleted, and the client reports it on another thread.
+            sender.closed.copy().completeOnTimeout(null, 1, TimeUnit.SECONDS).join();
+        }
         if (sender.closed.isDone()) {
             refuse(sender.closed.join());
         } else {
@@ -339,6 +347,9 @@ final class Amqp10ProgramRun implements SurfaceRun {
                 || mayHaveEndedSession(step)) {
             fields.put(CLOSED_CONSUMER, "");
         }
+        if (returns > 1) {
+            fields.put(RETURNED_TWICE, "");
+        }
         if (hasDeliveryLimit && released && returned) {
             fields.put(RETURNED_AFTER_RELEASE, "");
         }
@@ -381,6 +392,7 @@ final class Amqp10ProgramRun implements SurfaceRun {
         if (key.endsWith(Amqp10Programs.QUORUM) && receivers.containsKey(key)
                 && !receivers.get(key).unsettled.isEmpty()) {
             returned = true;
+            returns++;
             released |= withoutFailure;
         }
     }

@@ -30,7 +30,8 @@ final class HttpDifferences {
             inOutcome("The tag `monitoring`",
                     m -> !m.in("GET .*") && m.isOutcome(".*", "403 forbidden user 'monitoring' needs the role .*")),
             inResponse("Reading settings", m -> m.in("GET (vhosts/[^/]*|(operator-)?policies/.*|vhost-limits/@)")
-                    && m.isStatus("401 .* Not (administrator|policymaker) user", "(ok|404) .*")
+                    && m.isStatus("401 .* (Not (administrator|policymaker) user|not authorised to access object)",
+                            "(ok|404) .*")
                     || m.in("GET (operator-policies/.*|cluster-name|user-limits/@)")
                             && m.isStatus(".*", "403 .* needs the role .*")),
             inResponse("A path names something that does not exist",
@@ -54,7 +55,16 @@ final class HttpDifferences {
                     m -> m.is("location|properties_key", ".*~.+", ".*~.+")
                             && m.theirs().startsWith(m.ours().substring(0, m.ours().indexOf('~') + 1))),
             inResponse("Pages without items",
-                    m -> m.is("page_count", "0", "1") || m.isStatus("400 page_out_of_range .*", "400 bad_request .*")),
+                    m -> m.is("page_count", "0", "1") || m.isStatus(
+                            "400 (page_out_of_range|invalid_pagination_parameters) .*", "400 bad_request page.*")),
+            inResponse("`tags` in `whoami`", m -> m.in("GET whoami")
+                    && (m.is("tags", "..policymaker..", "..management..")
+                            || m.is("tags", "..monitoring..", "..monitor.."))),
+            inResponse("`consumer_details` of a queue", m -> m.is("consumer_details", ".*", ABSENT + "|\\[]")
+                    && HttpProgramRun.USERS.get(m.step().client()).matches("management|policymaker")),
+            inResponse("A request has two errors",
+                    m -> m.isOutcome("404 not_found no exchange .*", "400 .* exclusive access .*")
+                            || m.isOutcome("400 .* exchange type 'unknown'", "403 .*")),
             inResponse("A negative or removed limit", m -> m.theirFields().entrySet().stream()
                     .noneMatch(each -> each.getKey().matches(".*value\\.max-(queues|channels)")
                             && !each.getValue().equals("-1"))

@@ -110,7 +110,7 @@ final class HttpProgramRun implements SurfaceRun {
             }
         }
         fields.put(OUTCOME, OK + " " + response.statusCode());
-        response.headers().firstValue("Location")
+        response.headers().firstValue("Location").map(location -> response.uri().resolve(location).getRawPath())
                 .ifPresent(location -> fields.put("location", URLDecoder.decode(location, StandardCharsets.UTF_8)));
         if (!json.isMissingNode()) {
             flatten(step.target(), "", json, fields);

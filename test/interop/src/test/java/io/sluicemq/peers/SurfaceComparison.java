@@ -56,7 +56,7 @@ final class SurfaceComparison implements AutoCloseable {
         }
     }
 
-    /** Runs the seeds on SluiceMQ and a new RabbitMQ, and prints each kind of undocumented difference once. */
+    /** Runs the seeds on SluiceMQ and a new RabbitMQ, and prints the undocumented differences. */
     static void compare(RabbitMqSurface surface, ManagedBroker ours, List<Long> seeds, int threads, boolean verbose,
             Consumer<Verdict> verdicts) throws Exception {
         RabbitMqPeer peer = new RabbitMqPeer("classic", "amqp-0-9-1");
@@ -87,7 +87,7 @@ final class SurfaceComparison implements AutoCloseable {
                     run.areas.forEach(area -> programsByArea.merge(area, 1, Integer::sum));
                     return number > 1 ? Verdict.TIMING : run.areas.isEmpty() ? Verdict.EQUAL : Verdict.DELIBERATE;
                 }
-                report(command, run);
+                report(command, run, number == RUNS);
             } catch (Exception e) { // the AMQP 1.0 client has a fixed timeout of ten seconds
                 System.out.println("Error" + command + "\n  " + e);
             }
@@ -96,8 +96,9 @@ final class SurfaceComparison implements AutoCloseable {
         return Verdict.DIFFERENT;
     }
 
-    private void report(String command, SurfaceLockstep run) {
-        List<String> mismatches = run.undocumented.stream().filter(each -> reportedKinds.add(each.kind()))
+    /** Until the last run of a program, prints only the first mismatch of each kind. */
+    private void report(String command, SurfaceLockstep run, boolean last) {
+        List<String> mismatches = run.undocumented.stream().filter(each -> reportedKinds.add(each.kind()) || last)
                 .map(Mismatch::toString).toList();
         if (!mismatches.isEmpty()) {
             System.out.println("Mismatch" + command + "\n" + String.join("\n", mismatches)
