@@ -190,17 +190,17 @@ final class PeerScenarios {
             }
 
             JMSConsumer consumer = consumer(link.local, "unusual");
-            for (int i : List.of(0, 1, 3)) {
+            for (int i : List.of(0, 1, 3, 4)) {
                 assertThat(next(link, consumer).getBody(byte[].class)).containsExactly(i);
             }
             link.local.close();
             link.broker.stop();
 
-            // The link has refused the invalid CC header and the expiration with a sign.
-            awaitReady(link, channel, "unusual", 2);
-            for (int i : List.of(2, 4)) {
-                assertThat(channel.basicGet("unusual", true).getBody()).containsExactly(i);
-            }
+            // The link has refused only the invalid CC header, because RabbitMQ removes the sign of an expiration.
+            awaitReady(link, channel, "unusual", 1);
+            assertThat(channel.basicGet("unusual", true).getBody()).containsExactly(2);
+            channel.basicPublish("", "unusual", all.getLast(), new byte[0]);
+            assertThat(channel.basicGet("unusual", true).getProps().getExpiration()).isEqualTo("600000");
         }
     }
 
