@@ -173,14 +173,6 @@ final class ClusterProcesses implements AutoCloseable {
         }
     }
 
-    /** Waits until each process answers. Without an AOT cache, a start on a busy machine can take minutes. */
-    void awaitStarted() throws InterruptedException {
-        for (String node : processes.keySet()) {
-            await(node + " starts", TestDeadline.WORKLOAD,
-                    () -> AdminSocketClient.request(data(node), "GET", "/health/live", null) != null);
-        }
-    }
-
     /** Creates the cluster from the started nodes. */
     void initialize() throws InterruptedException {
         for (String node : nodes) {
@@ -300,12 +292,8 @@ final class ClusterProcesses implements AutoCloseable {
 
     /** Waits until the condition returns true instead of false or throwing. */
     void await(String expectation, Callable<Boolean> condition) throws InterruptedException {
-        await(expectation, TestDeadline.DURATION, condition);
-    }
-
-    private void await(String expectation, Duration deadline, Callable<Boolean> condition) throws InterruptedException {
         Throwable last = null;
-        for (long start = System.nanoTime(); System.nanoTime() - start < deadline.toNanos(); Thread.sleep(100)) {
+        for (long start = System.nanoTime(); System.nanoTime() - start < TestDeadline.NANOS; Thread.sleep(100)) {
             if (violation.get() != null) {
                 throw new AssertionError(violation.get());
             }

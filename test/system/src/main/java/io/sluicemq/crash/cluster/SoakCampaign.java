@@ -146,7 +146,6 @@ public final class SoakCampaign implements Callable<Integer> {
         cluster.enableDiskFaults();
         cluster.start(REMOTE);
         shards.startAll();
-        cluster.awaitStarted();
         cluster.initialize();
         shards.awaitHealthy();
         if (rate != null) {
@@ -216,7 +215,6 @@ public final class SoakCampaign implements Callable<Integer> {
                     () -> cluster.admin(node, "can-stop", node).path("can_stop").asBoolean());
             cluster.stop(node);
             cluster.start(node);
-            cluster.awaitStarted();
             shards.awaitHealthy();
             workload.awaitProgress();
         }
@@ -248,7 +246,6 @@ public final class SoakCampaign implements Callable<Integer> {
             case KILL_SINGLE_SHARD -> {
                 cluster.kill(FIRST_SINGLE);
                 cluster.start(FIRST_SINGLE);
-                cluster.awaitStarted();
                 shards.awaitHealthy(); // a slow start must not use up the clients' timeout
             }
         }
@@ -256,7 +253,6 @@ public final class SoakCampaign implements Callable<Integer> {
         workload.awaitProgress();
         double seconds = (System.nanoTime() - start) / 1e9;
         shards.startAll();
-        cluster.awaitStarted();
         return seconds;
     }
 
