@@ -332,7 +332,8 @@ public abstract class EngineAdmin implements BrokerAdmin {
         int count = 0;
         for (QueueDescriptor info : selected) {
             int index = count++;
-            if (table(info.virtualHost()).queue(info.name()) instanceof QueueProxy proxy) {
+            if (hosts.get(info.virtualHost()) instanceof VirtualHost host
+                    && host.table().queue(info.name()) instanceof QueueProxy proxy) {
                 byLoop.computeIfAbsent(proxy.home().loop(), _ -> new ArrayList<>()).add(
                         () -> found.set(index, proxy.queue().isRemoved() ? null : query.apply(info, proxy.queue())));
             }

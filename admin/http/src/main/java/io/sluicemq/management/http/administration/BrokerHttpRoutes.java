@@ -155,7 +155,7 @@ public record BrokerHttpRoutes(BrokerAdmin broker, BrokerSnapshotCache snapshots
 
     /** Includes predeclared exchanges, as RabbitMQ does. */
     private int exchanges(ApiRequest call) {
-        return call.visibleVirtualHosts().stream().mapToInt(broker::exchangeCount)
+        return call.visibleVirtualHosts().stream().mapToInt(host -> call.readOrElse(host, broker::exchangeCount, 0))
                 .sum();
     }
 

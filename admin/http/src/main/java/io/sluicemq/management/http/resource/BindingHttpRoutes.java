@@ -110,8 +110,10 @@ public record BindingHttpRoutes(BrokerAdmin broker) {
     private ListResponse<BindingInfo> list(ApiRequest call, List<String> hosts) {
         List<VhostBinding> all = new ArrayList<>();
         for (String host : hosts) {
-            broker.queues(host).forEach(queue -> all.add(new VhostBinding(host, ofDefaultExchange(queue.name()))));
-            broker.bindings(host).forEach(binding -> all.add(new VhostBinding(host, binding)));
+            call.listOrEmpty(host, broker::queues)
+                    .forEach(queue -> all.add(new VhostBinding(host, ofDefaultExchange(queue.name()))));
+            call.listOrEmpty(host, broker::bindings)
+                    .forEach(binding -> all.add(new VhostBinding(host, binding)));
         }
         return LISTING.respond(call, all, entry -> info(entry.virtualHost(), entry.binding()));
     }

@@ -255,7 +255,7 @@ public record ConnectionHttpRoutes(BrokerAdmin broker, BrokerSnapshotCache snaps
 
     private ListResponse<ConsumerInfo> consumers(ApiRequest call, List<String> hosts) {
         List<ConsumerView> all = call.await(broker.consumers(
-                hosts.stream().flatMap(each -> broker.queues(each).stream()).toList()));
+                hosts.stream().flatMap(each -> call.listOrEmpty(each, broker::queues).stream()).toList()));
         return CONSUMERS.respond(call, all.stream().filter(each -> showsConnectionsOf(call, each.userId())).toList(),
                 ConsumerInfo::of);
     }

@@ -82,7 +82,8 @@ public record ExchangeHttpRoutes(BrokerAdmin broker, ProvisioningAdmin provision
     }
 
     private ListResponse<ExchangeInfo> list(ApiRequest call, List<String> hosts) {
-        return LISTING.respond(call, hosts.stream().flatMap(each -> broker.exchanges(each).stream()).toList(),
+        return LISTING.respond(call,
+                hosts.stream().flatMap(each -> call.listOrEmpty(each, broker::exchanges).stream()).toList(),
                 this::info);
     }
 

@@ -3,6 +3,7 @@ package io.sluicemq.management.http.route;
 import io.sluicemq.adminapi.ApiException;
 import io.sluicemq.adminapi.ApiJson;
 import io.sluicemq.adminapi.RequestBinder;
+import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.admin.AdminCaller;
 import io.sluicemq.api.admin.AdminLogin;
 import io.sluicemq.api.admin.BrokerAdmin;
@@ -30,6 +31,7 @@ import java.util.concurrent.CompletionException;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
+import java.util.function.Function;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 import tools.jackson.databind.node.ObjectNode;
@@ -159,6 +161,27 @@ public final class ApiRequest {
     /** Like {@link #virtualHost}, but also fails if the virtual host does not exist. */
     public String existingVirtualHost() {
         return requireVirtualHost(virtualHost());
+    }
+
+    /**
+     * Reads one of several virtual hosts. Returns {@code absent} if it was deleted after it was listed, unless the path
+     * names it.
+     */
+    public <T> T readOrElse(String virtualHost, Function<String, T> read, T absent) {
+        try {
+            return read.apply(virtualHost);
+        } catch (OperationRejectedException e) {
+            if (e.error() instanceof BrokerError.NotFound missing && missing.kind() == BrokerError.Kind.VIRTUAL_HOST
+                    && !virtualHost.equals(path.get("vhost"))) {
+                return absent;
+            }
+            throw e;
+        }
+    }
+
+    /** Like {@link #readOrElse}, for a list. */
+    public <T> List<T> listOrEmpty(String virtualHost, Function<String, List<T>> read) {
+        return readOrElse(virtualHost, read, List.of());
     }
 
     /** Returns {@code name} if that virtual host exists, without checking access. */

@@ -86,8 +86,9 @@ public final class BrokerSnapshotCache {
         totals.clear();
     }
 
-    private boolean hasManyQueues() {
-        return broker.virtualHosts().stream().mapToInt(broker::queueCount).sum() > CACHE_THRESHOLD;
+    private boolean hasManyQueues(ApiRequest call) {
+        return broker.virtualHosts().stream().mapToInt(host -> call.readOrElse(host, broker::queueCount, 0)).sum()
+                > CACHE_THRESHOLD;
     }
 
     private <T> T get(ApiRequest call, boolean useCache, SingleFlightCache<T> cache, Supplier<T> loader) {
@@ -101,8 +102,8 @@ public final class BrokerSnapshotCache {
     }
 
     private List<QueueDescriptor> all(ApiRequest call) {
-        return get(call, hasManyQueues(), definitions, () -> broker.virtualHosts().stream().sorted()
-                .flatMap(each -> broker.queuesByName(each).stream())
+        return get(call, hasManyQueues(call), definitions, () -> broker.virtualHosts().stream().sorted()
+                .flatMap(each -> call.listOrEmpty(each, broker::queuesByName).stream())
                 .toList());
     }
 
@@ -111,7 +112,7 @@ public final class BrokerSnapshotCache {
             Function<QueueView, Comparable<?>> key) {
         SingleFlightCache<List<SortEntry>> cache =
                 sortEntries.computeIfAbsent(column, name -> new SingleFlightCache<>(System::nanoTime));
-        List<SortEntry> all = get(call, hasManyQueues(), cache, () -> {
+        List<SortEntry> all = get(call, hasManyQueues(call), cache, () -> {
             List<SortEntry> found = new ArrayList<>();
             scan(call, all(call), view -> found.add(new SortEntry(view.descriptor(), key.apply(view))));
             return List.copyOf(found);
@@ -128,7 +129,7 @@ public final class BrokerSnapshotCache {
 
     /** Returns the subscriptions of these virtual hosts, including the queues of links. */
     public List<Subscription> subscriptions(ApiRequest call, List<String> hosts) {
-        return get(call, hasManyQueues(), subscriptions, () -> {
+        return get(call, hasManyQueues(call), subscriptions, () -> {
             List<Subscription> found = new ArrayList<>();
             scan(call, all(call).stream().filter(each -> !Subscription.topicsOf(broker, each).isEmpty()).toList(),
                     view -> found.add(Subscription.of(broker, view)));
@@ -138,7 +139,7 @@ public final class BrokerSnapshotCache {
 
     /** Returns a summary per virtual host. */
     public Map<String, QueueSummary> busiest(ApiRequest call) {
-        return get(call, hasManyQueues(), busiest, () -> {
+        return get(call, hasManyQueues(call), busiest, () -> {
             Map<String, SummaryBuilder> builders = new HashMap<>();
             scan(call, all(call), view -> builders
                     .computeIfAbsent(view.descriptor().virtualHost(), host -> new SummaryBuilder())
@@ -154,7 +155,8 @@ public final class BrokerSnapshotCache {
         VirtualHostTotals sum = new VirtualHostTotals();
         for (String host : hosts) {
             var cache = totals.computeIfAbsent(host, _ -> new SingleFlightCache<>(System::nanoTime));
-            sum.add(get(call, broker.queueCount(host) > CACHE_THRESHOLD, cache, () -> queueTotals(call, host)));
+            sum.add(get(call, call.readOrElse(host, broker::queueCount, 0) > CACHE_THRESHOLD, cache,
+                    () -> queueTotals(call, host)));
         }
         connections(call).stream().filter(each -> hosts.contains(each.virtualHost())).forEach(sum::add);
         return sum;
@@ -162,7 +164,7 @@ public final class BrokerSnapshotCache {
 
     private VirtualHostTotals queueTotals(ApiRequest call, String host) {
         VirtualHostTotals sum = new VirtualHostTotals();
-        List<QueueDescriptor> queues = broker.queues(host);
+        List<QueueDescriptor> queues = call.listOrEmpty(host, broker::queues);
         scan(call, queues, sum::add);
         sum.add(call.await(broker.messageRates(host)));
         call.await(broker.consumers(queues)).forEach(sum::add);
@@ -178,17 +180,17 @@ public final class BrokerSnapshotCache {
 
     /** Returns up to {@link #MAX_TOP_QUEUES} full or blocking addresses per virtual host. */
     public BackpressureView pressure(ApiRequest call) {
-        return get(call, hasManyQueues(), pressure, () -> call.await(broker.backpressure(MAX_TOP_QUEUES)));
+        return get(call, hasManyQueues(call), pressure, () -> call.await(broker.backpressure(MAX_TOP_QUEUES)));
     }
 
     /** Returns the verdict on all virtual hosts. */
     public Verdict verdict(ApiRequest call, ServerAdmin server) {
-        return get(call, hasManyQueues(), verdict, () -> diagnose(call, server));
+        return get(call, hasManyQueues(call), verdict, () -> diagnose(call, server));
     }
 
     /** Like {@link #verdict}, but accepts an older one, so that few requests for some queues wait for a scan of all. */
     Verdict recentVerdict(ApiRequest call, ServerAdmin server) {
-        return hasManyQueues()
+        return hasManyQueues(call)
                 ? verdict.get(call, RECENT_VERDICT_NANOS, () -> diagnose(call, server))
                 : diagnose(call, server);
     }
@@ -198,7 +200,7 @@ public final class BrokerSnapshotCache {
     }
 
     public List<AddressView> addresses(ApiRequest call) {
-        return get(call, hasManyQueues(), addresses, () -> call.await(broker.addresses(null, null, false)));
+        return get(call, hasManyQueues(call), addresses, () -> call.await(broker.addresses(null, null, false)));
     }
 
     public List<ConnectionView> connections(ApiRequest call) {

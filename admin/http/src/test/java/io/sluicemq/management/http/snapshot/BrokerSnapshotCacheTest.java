@@ -2,8 +2,10 @@ package io.sluicemq.management.http.snapshot;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.MessageRates;
 import io.sluicemq.api.admin.BrokerAdmin;
+import io.sluicemq.api.admin.OperationRejectedException;
 import io.sluicemq.base.resource.ResourceRegistry;
 import io.sluicemq.management.http.route.ApiRequest;
 import io.sluicemq.management.http.route.ManagementShares;
@@ -27,8 +29,11 @@ class BrokerSnapshotCacheTest {
             getClass().getClassLoader(), new Class<?>[] {BrokerAdmin.class},
             (_, method, arguments) -> switch (method.getName()) {
                 case "virtualHosts" -> hosts;
+                case String name when name.startsWith("queue") && arguments[0].equals("deleted") ->
+                    throw new OperationRejectedException(
+                            new BrokerError.NotFound(BrokerError.Kind.VIRTUAL_HOST, "deleted", "deleted"));
                 case "queueCount" -> BrokerSnapshotCache.CACHE_THRESHOLD + 1;
-                case "queues" -> {
+                case "queues", "queuesByName" -> {
                     scannedHosts.add(arguments[0]);
                     yield List.of();
                 }
@@ -36,6 +41,17 @@ class BrokerSnapshotCacheTest {
                 case "messageRates" -> CompletableFuture.completedFuture(MessageRates.NONE);
                 default -> throw new AssertionError("unexpected call: " + method);
             });
+
+    @Test
+    void shouldSkipAVirtualHostThatIsDeletedDuringTheRequest() {
+        BrokerSnapshotCache cache = new BrokerSnapshotCache(largeBroker);
+        hosts.add("deleted");
+
+        cache.queues(call, List.of("shop"));
+        cache.totals(call, hosts);
+
+        assertThat(scannedHosts).containsExactly("/", "shop", "/", "shop");
+    }
 
     @Test
     void shouldDiscardTheTotalsOfADeletedVirtualHost() {
