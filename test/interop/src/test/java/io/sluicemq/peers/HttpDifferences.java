@@ -27,6 +27,8 @@ final class HttpDifferences {
                     && m.isOutcome("ok 204 |.*inequivalent arg.*", "403 forbidden (read|write) access .*")),
             inState("A topic permission beside three empty permissions",
                     m -> m.is("permissions", "empty", "404") && "200".equals(m.ourFields().get("topic-permissions"))),
+            inState("Deleting an exchange with topic permissions",
+                    m -> m.is("restricts-deleted-exchange", "false", "true")),
             inOutcome("The tag `monitoring`",
                     m -> !m.in("GET .*") && m.isOutcome(".*", "403 forbidden user 'monitoring' needs the role .*")),
             inResponse("Reading settings", m -> m.in("GET (vhosts/[^/]*|(operator-)?policies/.*|vhost-limits/@)")
@@ -36,6 +38,7 @@ final class HttpDifferences {
                             && m.isStatus(".*", "403 .* needs the role .*")),
             inResponse("A path names something that does not exist",
                     m -> m.isStatus("404 .*|400 .*(vhost|user)_not_found", "404 not_found .*|403 .* vhost 'missing'.*")
+                            || m.in("\\w+ user-limits/.*") && m.isStatus("400 bad_request ", "404 not_found no user .*")
                             || m.isStatus("ok 200 ", "404 .*")
                                     && ("[]".equals(m.theirFields().get("")) || m.in("GET queues/.*/bindings"))),
             inResponse("Removing absent permissions",
@@ -64,7 +67,11 @@ final class HttpDifferences {
                     && HttpProgramRun.USERS.get(m.step().client()).matches("management|policymaker")),
             inResponse("A request has two errors",
                     m -> m.isOutcome("404 not_found no exchange .*", "400 .* exclusive access .*")
+                            || m.isStatus("404 not_found .*", "403 .* access to .* refused for user .*")
+                            || m.in("PUT queues/@/exclusive") && m.step().text("arguments").contains("x-max-length")
+                                    && m.isOutcome("400 .* exclusive access .*", "400 .* (inequivalent|invalid) arg .*")
                             || m.isOutcome("400 .* exchange type 'unknown'", "403 .*")),
+            inResponse("`max-queues` is reached", m -> m.isStatus("400 .* queue limit .*", "409 limit_reached .*")),
             inResponse("A negative or removed limit", m -> m.theirFields().entrySet().stream()
                     .noneMatch(each -> each.getKey().matches(".*value\\.max-(queues|channels)")
                             && !each.getValue().equals("-1"))
@@ -85,7 +92,8 @@ final class HttpDifferences {
 
     /** Reads a cell such as {@code `leader`, `gc_*`}. */
     private static Pattern anyOf(String cell) {
-        return Pattern.compile(cell.replace("`", "").replace(".", "\\.").replace("*", ".*").replace(", ", "|"));
+        return Pattern.compile(
+                cell.replace("`", "").replace("NAME", "@").replace(".", "\\.").replace("*", ".*").replace(", ", "|"));
     }
 
     private static boolean isOmitted(Mismatch mismatch) {

@@ -109,6 +109,12 @@ final class HttpProgramRun implements SurfaceRun {
                 fields.put(list, empty ? "empty" : "" + stored.statusCode());
             }
         }
+        if (method.equals("DELETE") && step.target().matches("(exchanges|queues|bindings)/.*")
+                && broker.send("GET", "exchanges/" + virtualHost + "/events", Map.of()).statusCode() == 404) {
+            fields.put("restricts-deleted-exchange", "" + broker
+                    .send("GET", "vhosts/" + virtualHost + "/topic-permissions", Map.of()).body()
+                    .contains("\"events\""));
+        }
         fields.put(OUTCOME, OK + " " + response.statusCode());
         response.headers().firstValue("Location").map(location -> response.uri().resolve(location).getRawPath())
                 .ifPresent(location -> fields.put("location", URLDecoder.decode(location, StandardCharsets.UTF_8)));
