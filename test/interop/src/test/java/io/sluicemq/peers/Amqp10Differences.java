@@ -65,6 +65,8 @@ final class Amqp10Differences {
                     && m.isOutcome("ok ", DENIED + " (read|write) access .*")),
             inResponse("Consuming from another connection's exclusive queue without permission",
                     m -> m.in("CONSUME exclusive") && m.isOutcome(DENIED, ".*cannot obtain exclusive access.*")),
+            inResponse("Declaring a reserved name without permission", m -> m.in("DECLARE_\\w+ amq.reserved")
+                    && m.isOutcome(DENIED, "AmqpException 403 .* reserved prefix .*")),
             inOutcome("SQL filters", m -> m.step().has("sql") && m.isOutcome(".*", ".*4\\.2.*")));
 
     private Amqp10Differences() {}
