@@ -9,6 +9,7 @@ import io.netty.buffer.ByteBuf;
 import io.netty.channel.epoll.EpollSocketChannel;
 import io.sluicemq.api.transport.TransportConnection;
 import io.sluicemq.base.TaskFailureHandler;
+import io.sluicemq.testkit.ExceedsLimit;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.Socket;
@@ -37,7 +38,23 @@ class DisconnectPacerTest {
     private final CountDownLatch frames = new CountDownLatch(CLIENTS);
     private final CountDownLatch closes = new CountDownLatch(CLIENTS);
     private NettyLoopGroup loops;
+    private TcpListener listener;
+    private TransportConnection bystander;
     private Runnable afterFirstPoll;
+
+    private final class BystanderSession extends StubProtocol.FrameSession {
+        BystanderSession(TransportConnection wire) {
+            super(wire);
+            bystander = wire;
+            wire.authenticated();
+            wire.out().writeByte('!');
+        }
+
+        @Override
+        protected void frame(ByteBuf frame) {
+            frame.release();
+        }
+    }
 
     private final class DisconnectingSession extends StubProtocol.FrameSession {
         DisconnectingSession(TransportConnection wire) {
@@ -77,15 +94,19 @@ class DisconnectPacerTest {
     void connect() throws Exception {
         assumeTrue(SocketIoBackend.EPOLL.isAvailable());
         loops = new NettyLoopGroup(1, SocketIoBackend.EPOLL, failures, Duration.ZERO, SocketBudget.unlimited());
-        TcpListener listener = TcpListener.open(loops, List.of(new StubProtocol("USER", DisconnectingSession::new)),
-                ListenerOptions.of("127.0.0.1", 0));
+        listener = TcpListener.open(loops, List.of(new StubProtocol("USER", DisconnectingSession::new),
+                new StubProtocol("STAY", BystanderSession::new)), ListenerOptions.of("127.0.0.1", 0));
         for (int i = 0; i < CLIENTS; i++) {
-            Socket client = new Socket(InetAddress.getLoopbackAddress(), listener.address().getPort());
-            clients.add(client);
-            client.setTcpNoDelay(true);
-            client.getOutputStream().write("USER".getBytes(US_ASCII));
-            assertThat(client.getInputStream().read()).isEqualTo('!');
+            clients.add(open("USER"));
         }
+    }
+
+    private Socket open(String header) throws IOException {
+        Socket client = new Socket(InetAddress.getLoopbackAddress(), listener.address().getPort());
+        client.setTcpNoDelay(true);
+        client.getOutputStream().write(header.getBytes(US_ASCII));
+        assertThat(client.getInputStream().read()).isEqualTo('!');
+        return client;
     }
 
     @AfterEach
@@ -123,12 +144,20 @@ class DisconnectPacerTest {
     }
 
     @Test
+    @ExceedsLimit("Client disconnects that epoll reports")
     void shouldLeaveDisconnectsForLaterPollsAndAllowNoDeliveryToThem() throws Exception {
         CompletableFuture<List<Boolean>> writable = new CompletableFuture<>();
-        afterFirstPoll = () -> writable.complete(connected.stream().map(NettyConnection::isWritable).toList());
+        afterFirstPoll = () -> {
+            writable.complete(connected.stream().map(NettyConnection::isWritable).toList());
+            boolean served = bystander.isWritable();
+            bystander.out().writeBoolean(served);
+        };
 
-        disconnectAll(false);
+        try (Socket socket = open("STAY")) {
+            disconnectAll(false);
 
+            assertThat(socket.getInputStream().read()).as("the bystander accepts deliveries").isOne();
+        }
         assertThat(writable.get()).hasSize(CLIENTS - DisconnectPacer.DISCONNECTS_PER_POLL).containsOnly(false);
     }
 
