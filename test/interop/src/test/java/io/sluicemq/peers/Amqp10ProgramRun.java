@@ -16,6 +16,7 @@ import com.rabbitmq.client.amqp.PublisherBuilder;
 import com.rabbitmq.client.amqp.Requester;
 import com.rabbitmq.client.amqp.Resource;
 import io.sluicemq.peers.Amqp10Programs.Action;
+import io.sluicemq.testkit.ShortWait;
 import io.sluicemq.testkit.TestDeadline;
 import java.util.HashMap;
 import java.util.List;
@@ -244,7 +245,7 @@ final class Amqp10ProgramRun implements SurfaceRun {
         flush(step.client());
         if (reused && !anonymous) {
             // A detach follows if the destination was deleted, and the client reports it on another thread.
-            sender.closed.copy().completeOnTimeout(null, 1, TimeUnit.SECONDS).join();
+            sender.closed.copy().completeOnTimeout(null, ShortWait.millis(1_000), TimeUnit.MILLISECONDS).join();
         }
         if (sender.closed.isDone()) {
             refuse(sender.closed.join());
