@@ -181,7 +181,7 @@ public record TopicHttpRoutes(BrokerAdmin broker, BrokerSnapshotCache snapshots,
             }
         }
         for (String host : hosts) {
-            broker.declaredAddresses(host).stream()
+            call.listOrEmpty(host, broker::declaredAddresses).stream()
                     .filter(address -> address.routingTypes().contains(RoutingType.MULTICAST))
                     .forEach(address -> named.apply(host, address.name()).declared = true);
             if (wanted != null) {

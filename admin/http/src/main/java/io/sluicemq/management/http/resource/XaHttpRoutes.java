@@ -45,7 +45,7 @@ public record XaHttpRoutes(BrokerAdmin broker) {
 
     private ListResponse<XaBranchInfo> list(ApiRequest call, List<String> hosts) {
         List<XaBranchView> all = new ArrayList<>();
-        hosts.forEach(host -> all.addAll(call.await(broker.xaBranches(host))));
+        hosts.forEach(host -> all.addAll(call.listOrEmpty(host, each -> call.await(broker.xaBranches(each)))));
         return LISTING.respond(call, all, XaBranchInfo::of);
     }
 
