@@ -242,7 +242,12 @@ final class Amqp10ProgramRun implements SurfaceRun {
             senders.put(key, sender);
             return;
         }
-        flush(step.client());
+        try {
+            flush(step.client());
+        } catch (NullPointerException abandoned) {
+            // After RabbitMQ has ended the session, the client can fail a pending request without an exception.
+            sender.closed.get(TestDeadline.SECONDS, TimeUnit.SECONDS);
+        }
         if (reused && !anonymous) {
             // A detach follows if the destination was deleted, and the client reports it on another thread.
             sender.closed.copy().completeOnTimeout(null, ShortWait.millis(1_000), TimeUnit.MILLISECONDS).join();
