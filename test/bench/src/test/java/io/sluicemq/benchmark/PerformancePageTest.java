@@ -101,6 +101,15 @@ class PerformancePageTest {
     }
 
     @Test
+    void shouldHaveCommittedThePageOfOneCompleteRun() throws IOException {
+        new PerformancePage(Checkout.root()).render().forEach((file, content) -> assertThat(file)
+                .content(StandardCharsets.UTF_8).as("%s, which test/run performance --render writes", file)
+                .isEqualTo(content));
+        assertThat(Checkout.root().resolve(PerformancePage.PAGE)).content(StandardCharsets.UTF_8)
+                .containsOnlyOnce("The run measured").doesNotContain("This section has not been measured");
+    }
+
+    @Test
     void shouldRunExistingCommandsWithTheirOwnOptions() throws Exception {
         String commands = Files.readString(Checkout.root().resolve("test/run"));
         for (PerformanceSection section : PerformanceSection.values()) {
