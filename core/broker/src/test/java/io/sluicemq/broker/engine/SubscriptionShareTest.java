@@ -135,6 +135,28 @@ class SubscriptionShareTest {
     }
 
     @ParameterizedTest
+    @Tag("full")
+    @CsvSource({"false, 100", "true, 300"})
+    void shouldGiveTheWholeGracePeriodAtTheShareOfTheDiskOnlyToAReaderThatHasNotStalled(boolean acknowledges,
+            int graceMillis) {
+        start(AddressSettings.NONE);
+        subscribe(reader, "amq.topic", false, Map.of());
+        TestConsumer consumer = reader.consumes("own", 1);
+        for (int i = 0; !broker.queue("own").disk().isLimited(); i++) {
+            if (acknowledges && i % 10 == 9) {
+                consumer.settles(i / 10, Outcome.ACCEPTED);
+            }
+            writer.publishes(TestBroker.persistent("amq.topic", "news", BODY));
+            broker.advanceMillis(20);
+        }
+
+        broker.advanceMillis(graceMillis - 40);
+        assertThat(exists()).isTrue();
+        broker.advanceMillis(40);
+        assertThat(exists()).isFalse();
+    }
+
+    @ParameterizedTest
     @ValueSource(strings = {"absent", "stalled", "slow", "catching up"})
     void shouldWaitForASlowDiskOnlyOnBehalfOfAReaderThatIsCatchingUp(String kind) {
         start(AddressSettings.NONE);

@@ -43,6 +43,11 @@ final class RemovalBatches {
         removed = total;
     }
 
+    /** Returns whether the reader has removed nothing for a duration, and has also missed its next batch. */
+    boolean hasStalledFor(long nanos, long nowNanos) {
+        return nowNanos - startNanos >= Math.max(nanos, MAX_PERIODS * periodNanos);
+    }
+
     /** Returns how many messages the reader is expected to remove within a duration. */
     double expectedWithin(long nanos, long nowNanos) {
         return nowNanos - startNanos < MAX_PERIODS * periodNanos

@@ -35,6 +35,9 @@ public final class SubscriptionGuard {
     private static final int FINAL_SCORE = 3 * STEP;
     /** A reader is catching up if its current rate would empty the queue within this many checks. */
     private static final int CATCH_UP_CHECKS = 50;
+    /** If paging cannot help, one check ends a subscription whose reader has been stalled for this long. */
+    private static final long STALL_NANOS = TimeUnit.SECONDS.toNanos(1);
+
     /** The part of its share at which the warning starts, and below which it ends. */
     private static final double WARN_PART = 0.5;
     private static final double CLEAR_PART = 0.4;
@@ -112,7 +115,11 @@ public final class SubscriptionGuard {
             score = Math.max(0, score - STEP);
         } else {
             boolean pagesOut = container.needsPageOut() || queue.hasExcessUnacked();
-            score += !disk && pagesOut && isCatchingUp() ? 1 : STEP;
+            if (!disk && pagesOut) {
+                score += isCatchingUp() ? 1 : STEP;
+            } else {
+                score += hasStalled() ? FINAL_SCORE : STEP;
+            }
         }
         if (score >= FINAL_SCORE) {
             score = 0;
@@ -120,6 +127,10 @@ public final class SubscriptionGuard {
         } else if (score > 0) {
             onShareReached();
         }
+    }
+
+    private boolean hasStalled() {
+        return queue.unacked().size() <= unackedBefore && batches.hasStalledFor(STALL_NANOS, queue.loop().nanoTime());
     }
 
     private boolean isCatchingUp() {
