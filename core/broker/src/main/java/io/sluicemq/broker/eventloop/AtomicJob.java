@@ -80,10 +80,15 @@ public final class AtomicJob {
 
     /** Calls {@code unit} until it returns false, which means that it found no more work. */
     public AtomicJob repeat(BooleanSupplier unit) {
+        return repeat(1, unit);
+    }
+
+    /** Like {@link #repeat(BooleanSupplier)}, for an action that costs as much as several units. */
+    public AtomicJob repeat(int units, BooleanSupplier action) {
         return add(max -> {
             int count = 0;
-            while (count < max && unit.getAsBoolean()) {
-                count++;
+            while (count < max && action.getAsBoolean()) {
+                count += units;
             }
             return count;
         });

@@ -6,6 +6,7 @@ import io.sluicemq.api.topology.Ownership;
 import io.sluicemq.base.Job;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.base.LoopTimeScheduler;
+import io.sluicemq.base.TouchedEntries;
 import io.sluicemq.broker.eventloop.AtomicJob;
 import io.sluicemq.broker.eventloop.QueueProxy;
 import io.sluicemq.broker.journal.TopologyRecord;
@@ -101,6 +102,7 @@ final class TopologyRemovals {
     }
 
     private void start(Job unbinding, Runnable done) {
-        new AtomicJob(host.home().tasks(), host.holder()).repeat(unbinding::step).then(done).start();
+        new AtomicJob(host.home().tasks(), host.holder()).repeat(TouchedEntries.PER_OBJECT, unbinding::step).then(done)
+                .start();
     }
 }
