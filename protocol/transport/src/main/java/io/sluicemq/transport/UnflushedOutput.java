@@ -37,6 +37,9 @@ final class UnflushedOutput {
     /** How far below its limit the collected output is reduced, so that not every write repeats that. */
     private static final int RELIEF_BYTES = 256 << 10;
 
+    /** The encryption time after which that reduction ends at the limit, because any writer may have to wait for it. */
+    private static final long RELIEF_NANOS = TimeUnit.MILLISECONDS.toNanos(1);
+
     private final Loop loop;
     private final long maxBytes;
     /** The connections whose flush is scheduled, oldest first. */
@@ -120,9 +123,10 @@ final class UnflushedOutput {
     /** The two latest writers may be on the call stack, and still use their buffers. */
     private void sendOldestExcept(SocketOutput previous, SocketOutput next) {
         sending = true;
+        long reliefEndNanos = encryptionNanos + RELIEF_NANOS;
         try {
             for (SocketOutput each : List.copyOf(pending)) {
-                if (bytes <= maxBytes - RELIEF_BYTES) {
+                if (bytes <= maxBytes - (encryptionNanos < reliefEndNanos ? RELIEF_BYTES : 0)) {
                     break;
                 } else if (each != previous && each != next) {
                     each.sendUnflushed();
