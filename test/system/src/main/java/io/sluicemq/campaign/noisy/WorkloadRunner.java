@@ -33,6 +33,9 @@ record WorkloadRunner(
     /** A system property with further JVM options for the broker, separated by spaces. */
     private static final String OPTIONS_PROPERTY = "noisy.broker.options";
 
+    /** A system property that stops the broker from inheriting this JVM's limit on compilation. */
+    private static final String OPTIMIZES_PROPERTY = "noisy.broker.optimizes";
+
     WorkloadRunner(Duration maxLatency, Duration standstillTimeout, List<ClientProtocol> protocols) {
         this(maxLatency, standstillTimeout, protocols, false, null);
     }
@@ -50,6 +53,9 @@ record WorkloadRunner(
     static BrokerProcess.Builder brokerWithoutData(int heapMebibytes, String config) {
         return BrokerProcess.probed(heapMebibytes)
                 .config("virtual-hosts: [" + DEFAULT_HOST + ", " + OTHER_HOST + "]\n" + config)
+                .jvmOptions(Boolean.getBoolean(OPTIMIZES_PROPERTY)
+                        ? new String[] {"-XX:TieredStopAtLevel=4"}
+                        : new String[0])
                 .jvmOptions(System.getProperty(OPTIONS_PROPERTY) instanceof String extra
                         ? extra.split(" +")
                         : new String[0])
