@@ -136,12 +136,13 @@ final class DiskFillCycle {
                 return true;
             } catch (TimeoutException e) {
                 if (shards.get("/api/why").findValues("resource_alarm").stream()
-                        .anyMatch(alarm -> alarm.path("disk").asBoolean(false))) {
+                        .anyMatch(alarm -> alarm.path("reason").asString("").contains("disk")
+                                && alarm.path("holders").toString().contains("'" + QUEUE + "'"))) {
                     return false;
                 }
             }
         }
-        throw new AssertionError("the producer of the backlog is not confirmed, although no disk alarm is active");
+        throw new AssertionError("the producer of the backlog is not confirmed, but no disk alarm names its queue");
     }
 
     /** The last messages arrive only after the producer has been unblocked. */
