@@ -136,18 +136,19 @@ class SubscriptionShareTest {
 
     @ParameterizedTest
     @Tag("full")
-    @CsvSource({"false, 100", "true, 300"})
+    @CsvSource({"false, 20, 100", "true, 20, 300", "false, 2, 300"})
     void shouldGiveTheWholeGracePeriodAtTheShareOfTheDiskOnlyToAReaderThatHasNotStalled(boolean acknowledges,
-            int graceMillis) {
+            int intervalMillis, int graceMillis) {
         start(AddressSettings.NONE);
         subscribe(reader, "amq.topic", false, Map.of());
         TestConsumer consumer = reader.consumes("own", 1);
+        broker.advanceMillis(5_000); // a reader without messages has not stalled
         for (int i = 0; !broker.queue("own").disk().isLimited(); i++) {
             if (acknowledges && i % 10 == 9) {
                 consumer.settles(i / 10, Outcome.ACCEPTED);
             }
             writer.publishes(TestBroker.persistent("amq.topic", "news", BODY));
-            broker.advanceMillis(20);
+            broker.advanceMillis(intervalMillis);
         }
 
         broker.advanceMillis(graceMillis - 40);

@@ -55,6 +55,10 @@ public final class SubscriptionGuard {
     private long removedBefore;
     private int unackedBefore;
     private boolean checkPending;
+
+    /** When the first message arrived after the queue had removed {@link #removedAtBacklog} messages. */
+    private long backlogSinceNanos;
+    private long removedAtBacklog = -1;
     private boolean ending;
     private boolean warned;
 
@@ -130,7 +134,10 @@ public final class SubscriptionGuard {
     }
 
     private boolean hasStalled() {
-        return queue.unacked().size() <= unackedBefore && batches.hasStalledFor(STALL_NANOS, queue.loop().nanoTime());
+        long now = queue.loop().nanoTime();
+        return removedAtBacklog == queue.rates().removed() && now - backlogSinceNanos >= STALL_NANOS
+                && queue.unacked().size() <= unackedBefore
+                && batches.hasStalledFor(STALL_NANOS, now);
     }
 
     private boolean isCatchingUp() {
@@ -147,6 +154,10 @@ public final class SubscriptionGuard {
 
     /** Called for each message that the queue stores. */
     public void onEnqueued() {
+        if (terms.endsAtShare() && removedAtBacklog != queue.rates().removed()) {
+            removedAtBacklog = queue.rates().removed();
+            backlogSinceNanos = queue.loop().nanoTime();
+        }
         sampleRemovals();
         if (terms.endsAtShare() && container.disk().isLimited()) {
             onShareReached(); // a limited queue blocks only once it needs the disk
