@@ -255,6 +255,10 @@ final class AccountInvariantChecker {
         return view.waiting(connection).stream().filter(each -> each.producer().equals(producer)).toList();
     }
 
+    boolean hasContendedCredit() {
+        return accounts().keySet().stream().anyMatch(account -> account.hasWaiters() && view.credit(account)[1] > 0);
+    }
+
     /** Checks, after a long idle period, that no unused credit blocks another producer. */
     void checkIdleCredit() {
         for (CapacityAccount account : accounts().keySet()) {

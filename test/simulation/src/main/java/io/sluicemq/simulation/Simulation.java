@@ -410,6 +410,10 @@ final class Simulation {
             // The broker was restarted.
         }
         broker.driveUntil(() -> false, QUIET_NANOS);
+        if (checker.hasContendedCredit()) {
+            // An alarm that clears late grants credit, which is not idle yet. A lost recall outlasts any period.
+            broker.driveUntil(() -> false, QUIET_NANOS);
+        }
         checker.check();
         checker.checkBackoff();
         checker.checkIdleCredit();
