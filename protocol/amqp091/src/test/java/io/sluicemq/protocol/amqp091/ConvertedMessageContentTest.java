@@ -34,6 +34,21 @@ class ConvertedMessageContentTest {
     }
 
     @Test
+    void shouldConvertEachSmallMessageOfAFanOutOnce() {
+        CopyingFormat format = new CopyingFormat();
+        for (byte number = 0; number < 3; number++) {
+            byte[] body = {number};
+            Message message = new Message(format, "", "q", List.of(), new byte[0], body, true, 0, 500, null);
+            for (int subscriber = 0; subscriber < 250; subscriber++) {
+                RecordingDelivery delivery = new RecordingDelivery(message, false, List.of());
+                assertThat(ConvertedMessageContent.of(delivery, false).body().bytes()).isEqualTo(body);
+            }
+        }
+
+        assertThat(format.conversions).as("a garbage collection can cause another").isBetween(3, 250);
+    }
+
+    @Test
     void shouldShareALargeBodyButNotTheExpiration() {
         CopyingFormat format = new CopyingFormat();
         Message message = new Message(format, "", "q", List.of(), new byte[0], new byte[70_000], true, 0, 500, null);
