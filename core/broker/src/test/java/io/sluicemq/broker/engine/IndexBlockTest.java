@@ -17,6 +17,7 @@ import io.sluicemq.api.consumer.Delivery;
 import io.sluicemq.api.diagnosis.IncidentCause;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.producer.Producer;
+import io.sluicemq.base.resource.Resource;
 import io.sluicemq.broker.engine.TestBroker.TestClient;
 import io.sluicemq.broker.engine.TestBroker.TestConsumer;
 import io.sluicemq.store.disk.Disk;
@@ -378,7 +379,12 @@ class IndexBlockTest {
         fill(60 * COUNT, i -> i % 2 == 0 ? plain(i) : JournaledTestBroker.persistent("other", "x".repeat(400)));
         client.does(() -> client.client.producers()
                 .publish(TestBroker.message("", "q", "last", true, 1, Message.NO_TTL), null));
-        assertThat(client.consumes("q", 1).texts()).containsExactly("last");
+        int delivered = 20 * COUNT;
+        broker.engine.context(0).memory().budget().of(Resource.UNACKNOWLEDGED_MEMORY).capacity(64 << 20);
+        TestConsumer holder = new TestConsumer(client);
+        holder.onDelivery = (to, delivery) -> to.port.written(delivery.windowBytes());
+        client.subscribes(new ConsumerSpec("q", "tag", false, false, false, delivered, false, 0, Map.of()), holder);
+        assertThat(holder.deliveries.size()).isEqualTo(delivered);
         use(broker.stopAndReopen());
         long segments = fileSizes(".log").count();
 
@@ -392,7 +398,8 @@ class IndexBlockTest {
 
         assertThat(fileSizes(".log").count()).isLessThan(segments / 4);
         assertThat(fileSizes("checkpoint").max().orElseThrow()).isLessThan(256 << 10);
-        assertThat(drain("q").deliveries).hasSize(30 * COUNT + 1).allMatch(Delivery::redelivered);
+        assertThat(drain("q").deliveries.stream().map(Delivery::redelivered))
+                .isEqualTo(IntStream.rangeClosed(0, 30 * COUNT).mapToObj(i -> i < delivered).toList());
     }
 
     @Test
