@@ -13,9 +13,10 @@ from applications import download, require
 from harness import HERE, WORKLOAD_SECONDS, expect, free_ports
 
 # The first two supply the dependencies of the newer versions that are downloaded.
+# Without tblib, Celery's test worker stops forwarding its log at the first traceback, which fails later tests.
 PREREQUISITES = ["python3-celery", "python3-oslo.messaging", "python3-pytest", "python3-pytest-subtests",
                  "python3-pytest-timeout", "python3-pytest-rerunfailures", "python3-testscenarios", "python3-pydantic",
-                 "python3-cryptography", "python3-redis", "redis-server", "openssl"]
+                 "python3-cryptography", "python3-redis", "python3-tblib", "redis-server", "openssl"]
 
 
 @dataclass(frozen=True)
