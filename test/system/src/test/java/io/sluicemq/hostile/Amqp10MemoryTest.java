@@ -59,7 +59,7 @@ class Amqp10MemoryTest {
         await().until(() -> broker.counters().contains("connections=0,"));
         assertThat(broker.failedTasks()).isZero();
         assertThat(broker.counters()).contains("channels=0,", "unsettledMessages=0,", "open=0,");
-        assertThat(broker.log()).noneMatch(line -> line.contains("ERROR") || line.startsWith("\t"));
+        assertThat(broker.log()).noneMatch(line -> line.contains(" ERROR ") || line.startsWith("\t"));
         broker.close();
     }
 

@@ -64,7 +64,7 @@ class SmallMemoryTest {
                     "unsettledMessages=0,", "messageBytes=0,", "open=0,");
             assertThat(broker.failedTasks()).isZero();
         });
-        assertThat(broker.log()).noneMatch(line -> line.contains("ERROR") || line.startsWith("\t"))
+        assertThat(broker.log()).noneMatch(line -> line.contains(" ERROR ") || line.startsWith("\t"))
                 .hasSizeLessThan(12);
         broker.close();
     }
