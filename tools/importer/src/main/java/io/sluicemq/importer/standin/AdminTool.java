@@ -5,6 +5,7 @@ import static io.sluicemq.importer.standin.ManagementClient.parseObject;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import io.sluicemq.api.admin.LinkParameter;
+import io.sluicemq.api.users.AdminRole;
 import io.sluicemq.importer.ImageEnvironment;
 import io.sluicemq.server.StartupHook.Reply;
 import java.io.IOException;
@@ -209,9 +210,11 @@ final class AdminTool {
                 : json.stringNode(value);
     }
 
-    /** Omits the tags that grant a role only in SluiceMQ. */
+    /** Omits the tags that grant a role only in SluiceMQ, such as {@code operator} and {@code Administrator}. */
     static String tags(String tags) {
-        return Stream.of(tags.split("[,\\s]+")).filter(tag -> !tag.matches("(?i)operator|monitor"))
+        return Stream.of(tags.split("[,\\s]+"))
+                .filter(tag -> AdminRole.ofTag(tag.toLowerCase(Locale.ROOT))
+                        .equals(AdminRole.ofRabbitMqTags(List.of(tag))))
                 .collect(Collectors.joining(","));
     }
 

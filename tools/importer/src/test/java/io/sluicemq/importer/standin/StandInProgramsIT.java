@@ -272,7 +272,7 @@ class StandInProgramsIT {
                 add_vhost shop --description d
                 add_vhost shop
                 add_user --pre-hashed-password -- ann AAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAA
-                set_user_tags ann monitoring operator
+                set_user_tags ann monitoring operator Administrator
                 set_user_limits ann {"max-connections":5}
                 set_vhost_limits -p shop {"max-queues":5}
                 set_permissions_globally ann ^$ ^$ ^$
