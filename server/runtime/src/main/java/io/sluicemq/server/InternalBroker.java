@@ -50,6 +50,10 @@ public final class InternalBroker implements AutoCloseable {
         return new InternalBroker(BrokerRuntime.start(loaded, hook));
     }
 
+    BrokerRuntime runtime() {
+        return runtime;
+    }
+
     DocumentStore documents() {
         return runtime.documents();
     }

@@ -1,6 +1,7 @@
 package io.sluicemq.management.http;
 
 import io.sluicemq.adminapi.ApiException;
+import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.admin.AdminLogin;
 import io.sluicemq.api.admin.BrokerAdmin;
 import io.sluicemq.api.admin.ClusterUnavailableException;
@@ -60,6 +61,7 @@ import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -160,6 +162,9 @@ public final class HttpApi {
         routes.addAll(new ClusterHttpRoutes(server).routes());
         routes.addAll(new ShardHttpRoutes(broker, snapshots, server).routes());
         routes.addAll(new MoveHttpRoutes(broker, server).routes());
+        routes.replaceAll(route -> route.method().equals("GET")
+                ? route.withHandler(call -> readExistingHosts(route.handler(), call))
+                : route);
         if (sharded) {
             routes.replaceAll(ShardRules::adapt);
         }
@@ -171,6 +176,27 @@ public final class HttpApi {
         this.shardRouter = new HttpRouter(routes);
         routes.addAll(internalRoutes);
         this.adminSocketRouter = new HttpRouter(routes);
+    }
+
+    /**
+     * Repeats a read that has failed on a virtual host that was deleted after it was listed, unless the request names
+     * that host. Each host causes at most one repetition, and none starts after the request's deadline.
+     */
+    private ApiResponse readExistingHosts(HttpRoute.Handler handler, ApiRequest call) {
+        Set<String> deleted = new HashSet<>();
+        while (true) {
+            try {
+                return handler.handle(call);
+            } catch (OperationRejectedException e) {
+                if (!(e.error() instanceof BrokerError.NotFound missing)
+                        || missing.kind() != BrokerError.Kind.VIRTUAL_HOST
+                        || missing.name().equals(call.pathVirtualHost()) || missing.name().equals(call.query("vhost"))
+                        || !deleted.add(missing.name()) || call.maxWaitNanos() <= 0) {
+                    throw e;
+                }
+                snapshots.expire();
+            }
+        }
     }
 
     /** Discards the snapshots that requests share on a large broker. */

@@ -90,6 +90,11 @@ public record HttpRoute(
                 Stream.concat(query.stream(), Stream.of(parameter)).toList(), request, responses, afterMerge, handler);
     }
 
+    /** Returns a copy with another handler. */
+    public HttpRoute withHandler(Handler other) {
+        return new HttpRoute(method, path, role, scope, traits, summary, query, request, responses, afterMerge, other);
+    }
+
     /** Other schemes count as anonymous, because Prometheus often sends one bearer token to all its targets. */
     public boolean authenticates(@Nullable String authorization) {
         return !has(Trait.ANONYMOUS) || (role != RouteRole.NONE && authorization != null

@@ -131,8 +131,11 @@ public final class BrokerSnapshotCache {
     public List<Subscription> subscriptions(ApiRequest call, List<String> hosts) {
         return get(call, hasManyQueues(call), subscriptions, () -> {
             List<Subscription> found = new ArrayList<>();
-            scan(call, all(call).stream().filter(each -> !Subscription.topicsOf(broker, each).isEmpty()).toList(),
-                    view -> found.add(Subscription.of(broker, view)));
+            List<QueueDescriptor> bound = all(call).stream().filter(
+                    each -> !call.listOrEmpty(each.virtualHost(), _ -> Subscription.topicsOf(broker, each)).isEmpty())
+                    .toList();
+            scan(call, bound, view -> found.addAll(
+                    call.listOrEmpty(view.descriptor().virtualHost(), _ -> List.of(Subscription.of(broker, view)))));
             return List.copyOf(found);
         }).stream().filter(each -> hosts.contains(each.descriptor().virtualHost())).toList();
     }
