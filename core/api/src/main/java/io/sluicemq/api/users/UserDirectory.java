@@ -23,6 +23,12 @@ public interface UserDirectory extends AccountDirectory {
     /** Returns whether guest was stored by {@link #keepingGuest}, and has kept its password, role and settings. */
     boolean hasStoredDefaultGuest();
 
+    /**
+     * Restricts each user that is later created with one of these names to loopback, until the broker stops. This takes
+     * precedence over the request: a listed {@code guest} is restricted even if its definition says otherwise.
+     */
+    void restrictNewUsersToLoopback(Set<String> names);
+
     /** Returns the reasons for which {@link #putAll} would reject the definitions. */
     List<String> check(List<UserDefinition> definitions);
 

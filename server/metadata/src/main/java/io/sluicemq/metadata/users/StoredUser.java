@@ -36,6 +36,10 @@ public record StoredUser(
         return new StoredUser(name, other, role, loopbackOnly, permissions, limits, link, tags, groups);
     }
 
+    StoredUser restrictedToLoopback() {
+        return new StoredUser(name, password, role, true, permissions, limits, link, tags, groups);
+    }
+
     StoredUser withoutGroup(String group) {
         return new StoredUser(name, password, role, loopbackOnly, permissions, limits, link, tags,
                 groups.stream().filter(each -> !each.equals(group)).toList());

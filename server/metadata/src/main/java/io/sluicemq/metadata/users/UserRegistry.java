@@ -68,6 +68,8 @@ public final class UserRegistry extends EditedAccounts implements UserDirectory,
     /** Replaced under this object's lock; read without it. */
     private volatile UserSources state;
 
+    private volatile Set<String> loopbackNames = Set.of();
+
     /** Null unless the broker is a shard. */
     private @Nullable User shardUser;
 
@@ -396,7 +398,7 @@ public final class UserRegistry extends EditedAccounts implements UserDirectory,
         return new UserChangeException(UserChangeException.Reason.NOT_FOUND, kind.describe(name) + " not found" + hint);
     }
 
-    private static void change(
+    private void change(
             AccountKind kind, String name, String actor, UserStore target, UnaryOperator<UsersFileContents> change) {
         commit(target, actor, (configured, users) -> {
             requireNotConfigured(configured, kind, name);
@@ -411,7 +413,7 @@ public final class UserRegistry extends EditedAccounts implements UserDirectory,
         }
     }
 
-    private static void commit(
+    private void commit(
             UserStore target, String actor,
             BiFunction<ConfiguredAccounts, UsersFileContents, UsersFileContents> update) {
         try {
@@ -419,11 +421,23 @@ public final class UserRegistry extends EditedAccounts implements UserDirectory,
                 UsersFileContents before = stored == null ? UsersFileContents.empty() : stored;
                 boolean onlyGuest = new UserSources(configured, stored).hasOnlyGuest();
                 UsersFileContents after = update.apply(configured, onlyGuest ? DefaultGuest.addIfKept(before) : before);
-                return requireUniqueNames(configured, requireKnownGroups(configured, before, after));
+                return requireUniqueNames(configured,
+                        requireKnownGroups(configured, before, restrictNewUsers(before, after)));
             });
         } catch (IllegalArgumentException e) {
             throw invalid(e);
         }
+    }
+
+    @Override
+    public void restrictNewUsersToLoopback(Set<String> names) {
+        loopbackNames = Set.copyOf(names);
+    }
+
+    private UsersFileContents restrictNewUsers(UsersFileContents before, UsersFileContents after) {
+        List<StoredUser> restricted = loopbackNames.stream().filter(name -> before.find(kind(), name).isEmpty())
+                .flatMap(name -> after.find(kind(), name).stream()).map(StoredUser::restrictedToLoopback).toList();
+        return restricted.isEmpty() ? after : after.with(kind(), restricted);
     }
 
     private static UsersFileContents requireUniqueNames(ConfiguredAccounts configured, UsersFileContents users) {

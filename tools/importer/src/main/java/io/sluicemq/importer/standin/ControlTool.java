@@ -4,7 +4,6 @@ import static io.sluicemq.importer.standin.ManagementClient.object;
 import static io.sluicemq.importer.standin.ManagementClient.parseObject;
 
 import io.sluicemq.importer.ImageEnvironment;
-import io.sluicemq.importer.RabbitMqImageTranslator;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.PrintWriter;
@@ -200,8 +199,7 @@ final class ControlTool {
             }
             broker.put(
                     object().put(arguments.takeFlag("pre-hashed-password") ? "password_hash" : "password",
-                            password(words))
-                            .put("loopback_only", loopbackUsers().contains(words.getFirst())),
+                            password(words)),
                     "users", words.getFirst());
         });
         addChange("change_password", 1, 2, "", words -> alterUser(words, object().put("password", password(words))));
@@ -231,10 +229,6 @@ final class ControlTool {
         add("list_user_permissions", 1, 1, "",
                 words -> print(broker.get("users", words.getFirst(), "permissions"), List.of(),
                         "vhost configure write read"));
-    }
-
-    private Set<String> loopbackUsers() {
-        return RabbitMqImageTranslator.translate(environment).definitions().loopbackUsers();
     }
 
     private String readInput() throws IOException {

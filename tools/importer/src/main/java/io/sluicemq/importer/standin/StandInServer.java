@@ -168,11 +168,7 @@ record StandInServer(ImageEnvironment environment, ImagePlan plan, PrintWriter l
                 users.put(user.name(), new UserChange(null, null, !user.loopbackOnly()), ACTOR);
             }
         }
-        restricted.stream().filter(name -> users.find(name).isEmpty() && !name.equals("guest"))
-                .forEach(name -> log.println(
-                        "loopback_users: the user '" + name
-                                + "' does not exist. If it is created over HTTP, it is restricted"
-                                + " only from the next start."));
+        users.restrictNewUsersToLoopback(restricted);
     }
 
     @Override
