@@ -5,6 +5,7 @@ import io.sluicemq.adminapi.ApiJson;
 import io.sluicemq.adminapi.flow.AddressInfo;
 import io.sluicemq.adminapi.flow.AlarmInfo;
 import io.sluicemq.adminapi.flow.FlowMap;
+import io.sluicemq.adminapi.flow.UnroutedKeyInfo;
 import io.sluicemq.adminapi.resource.ConsumerInfo;
 import io.sluicemq.adminapi.resource.LimitsInfo;
 import io.sluicemq.adminapi.resource.MessageStats;
@@ -156,7 +157,7 @@ public record FlowMapHttpRoutes(BrokerAdmin broker, BrokerSnapshotCache snapshot
                 exchanges.entrySet().stream().map(each -> node(each.getKey(),
                         limited.get(List.of("exchange", each.getKey())), each.getValue().spec().type())).toList(),
                 topics.stream().map(node -> node(node, limited.get(List.of("topic", node)), null)).toList(), routes,
-                applications(connections, shownProducers, shownConsumers), shownProducers, shownConsumers,
+                applications(connections, shownProducers, shownConsumers, found.unrouted()), shownProducers, shownConsumers,
                 blocked.stream().filter(each -> name == null || isShown(each, nodes)).limit(MAX_QUEUES)
                         .map(AddressInfo::of).toList(),
                 call.await(broker.resourceAlarm()).map(AlarmInfo::of).orElse(null), relevant.shown(),
@@ -439,9 +440,13 @@ public record FlowMapHttpRoutes(BrokerAdmin broker, BrokerSnapshotCache snapshot
     }
 
     private static List<FlowMap.FlowApplication> applications(
-            List<ConnectionView> connections, List<FlowMap.FlowProducer> producers, List<ConsumerInfo> consumers) {
-        Set<String> shown = Stream.concat(producers.stream().map(FlowMap.FlowProducer::connection),
-                consumers.stream().map(each -> each.channelDetails().connectionName())).collect(Collectors.toSet());
+            List<ConnectionView> connections, List<FlowMap.FlowProducer> producers, List<ConsumerInfo> consumers,
+            List<UnroutedKeyInfo> unrouted) {
+        Set<String> shown = Stream.of(producers.stream().map(FlowMap.FlowProducer::connection),
+                consumers.stream().map(each -> each.channelDetails().connectionName()),
+                unrouted.stream().flatMap(each -> each.producers().stream())
+                        .map(UnroutedKeyInfo.UnroutedSender::connection))
+                .flatMap(names -> names).collect(Collectors.toSet());
         return connections.stream().filter(each -> shown.contains(each.name()))
                 .map(each -> new FlowMap.FlowApplication(each.name(),
                         ApplicationName.ofConnection(each.name(), each.identity())))
