@@ -41,8 +41,11 @@ public final class TcpListener {
     private static final Logger LOG = LoggerFactory.getLogger(TcpListener.class);
     private static final long ACCEPT_BACKOFF_MILLIS = 500;
 
-    /** A busy loop has few iterations, in which it must still drain a full accept queue. */
-    private static final int ACCEPTS_PER_ITERATION = 256;
+    /**
+     * A loop must accept faster than it runs handshakes, because source addresses take turns only after the kernel's accept
+     * queue. Setting up a socket is not a job, so a large batch would stall the loop.
+     */
+    private static final int ACCEPTS_PER_ITERATION = 16;
 
     /** Bounds the time that the handshakes of spare trunks take from the clients on the accepting loop. */
     private static final long SPARE_HANDSHAKE_PAUSE_MILLIS = 20;
@@ -115,8 +118,10 @@ public final class TcpListener {
     private ChannelFuture register() {
         channel.config().setOption(ChannelOption.SO_REUSEADDR, true);
         channel.config().setOption(ChannelOption.SO_BACKLOG, options.backlog());
+        // With epoll, Netty takes the accepted descriptor for the size of a partial read, and would stop after one socket.
         channel.config().setRecvByteBufAllocator(
-                new ServerChannelRecvByteBufAllocator().maxMessagesPerRead(ACCEPTS_PER_ITERATION));
+                new ServerChannelRecvByteBufAllocator().respectMaybeMoreData(false)
+                        .maxMessagesPerRead(ACCEPTS_PER_ITERATION));
         channel.pipeline().addLast(acceptor);
         return eventLoop.register(channel);
     }

@@ -122,6 +122,31 @@ class TcpListenerIT {
         assertThat(allocator.metric().usedHeapMemory()).isZero();
     }
 
+    @Test
+    void shouldAcceptSeveralSocketsInOneIteration() throws Exception {
+        listen(OPTIONS.withTimeouts(TestDeadline.DURATION, OPTIONS.closeTimeout()), StubProtocol.echo());
+        NettyLoop loop = loops.loop(0);
+        CompletableFuture<Void> held = new CompletableFuture<>();
+        CompletableFuture<Void> released = new CompletableFuture<>();
+        CompletableFuture<Number> openAfterPoll = new CompletableFuture<>();
+        loop.execute(() -> {
+            held.complete(null);
+            released.join();
+            loop.atIterationEnd(() -> loop.atIterationEnd(() -> openAfterPoll.complete(listener.counters().open())));
+        });
+        try {
+            held.get();
+            for (int i = 0; i < 16; i++) {
+                sockets.add(new Socket(InetAddress.getLoopbackAddress(), listener.address().getPort()));
+            }
+        } finally {
+            released.complete(null);
+        }
+
+        // The kernel may not have queued the last sockets yet.
+        assertThat(openAfterPoll.get().intValue()).isGreaterThanOrEqualTo(8);
+    }
+
     // ------------------------------------------------------------------------------------ carrying bytes
 
     @Test

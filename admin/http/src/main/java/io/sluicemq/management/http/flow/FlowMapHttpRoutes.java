@@ -157,7 +157,8 @@ public record FlowMapHttpRoutes(BrokerAdmin broker, BrokerSnapshotCache snapshot
                 exchanges.entrySet().stream().map(each -> node(each.getKey(),
                         limited.get(List.of("exchange", each.getKey())), each.getValue().spec().type())).toList(),
                 topics.stream().map(node -> node(node, limited.get(List.of("topic", node)), null)).toList(), routes,
-                applications(connections, shownProducers, shownConsumers, found.unrouted()), shownProducers, shownConsumers,
+                applications(connections, shownProducers, shownConsumers, found.unrouted()), shownProducers,
+                shownConsumers,
                 blocked.stream().filter(each -> name == null || isShown(each, nodes)).limit(MAX_QUEUES)
                         .map(AddressInfo::of).toList(),
                 call.await(broker.resourceAlarm()).map(AlarmInfo::of).orElse(null), relevant.shown(),
