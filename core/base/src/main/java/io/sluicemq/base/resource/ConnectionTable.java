@@ -33,6 +33,9 @@ public final class ConnectionTable {
     private static final long SHORT_GRACE_NANOS = TimeUnit.MILLISECONDS.toNanos(250);
     private static final long OVERTAKEN_GRACE_NANOS = TimeUnit.MILLISECONDS.toNanos(400);
 
+    /** How long the logins of an address must have paused before an overtaken connection is idle. New clients wait this long. */
+    private static final long LOGIN_PAUSE_NANOS = TimeUnit.MILLISECONDS.toNanos(150);
+
     /** The evictions after which an address is considered to flood the broker. */
     private static final int FLOOD_EVICTIONS = 16;
 
@@ -189,8 +192,10 @@ public final class ConnectionTable {
             } else if (source.idleBeforeNanos - waitingSinceNanos > 0) {
                 return true;
             }
-            long grace = source.overtakerNanos - waitingSinceNanos > 0 ? OVERTAKEN_GRACE_NANOS : graceNanos;
-            return waited >= grace && now - source.lastLoginNanos >= grace;
+            long sinceLogin = now - source.lastLoginNanos;
+            return source.overtakerNanos - waitingSinceNanos > 0
+                    ? waited >= OVERTAKEN_GRACE_NANOS && sinceLogin >= LOGIN_PAUSE_NANOS
+                    : waited >= graceNanos && sinceLogin >= graceNanos;
         }
 
         /**

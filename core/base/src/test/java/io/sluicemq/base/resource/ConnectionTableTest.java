@@ -6,6 +6,8 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 
 class ConnectionTableTest {
 
@@ -80,6 +82,22 @@ class ConnectionTableTest {
 
         assertThat(admit("large")).isNull();
         assertThat(evicted).containsExactly(overtaken);
+    }
+
+    @ParameterizedTest
+    @CsvSource({"400, 150, true", "399, 150, false", "1000, 149, false"})
+    void shouldEvictAnOvertakenConnectionAfterItsGracePeriodAndAPauseOfLogins(int waitedMillis, int pauseMillis,
+            boolean expected) {
+        var overtaken = admit("large");
+        now += Duration.ofMillis(waitedMillis - pauseMillis).toNanos();
+        admit("large").remove(true);
+        for (int i = 0; i < 3; i++) {
+            admit("large");
+        }
+        now += Duration.ofMillis(pauseMillis).toNanos();
+
+        assertThat(admit("large")).isNull();
+        assertThat(overtaken.isEvicted()).isEqualTo(expected);
     }
 
     @Test
