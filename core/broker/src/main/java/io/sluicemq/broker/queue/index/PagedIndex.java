@@ -239,6 +239,20 @@ public final class PagedIndex {
         return Long.MAX_VALUE;
     }
 
+    /** Returns the last pinned entry in the range {@code [from, to)}; {@link Long#MIN_VALUE} if none. */
+    long lastPinned(long from, long to) {
+        for (PagedIndexChunk chunk = pinned == 0 ? null : chunkOf(to);
+                chunk != null && chunk.sequence(chunk.to() - 1) >= from; chunk = chunk.previous()) {
+            int start = chunk.indexOf(from);
+            for (int i = chunk.indexOf(to) - 1; i >= start && chunk.pinned() > 0; i--) {
+                if (chunk.location(i) == IN_MEMORY) {
+                    return chunk.sequence(i);
+                }
+            }
+        }
+        return Long.MIN_VALUE;
+    }
+
     /** Returns up to {@code max} entries in memory from the range {@code [from, to]}. The list ends before a pinned one. */
     List<IndexEntry> collect(long from, long to, int max) {
         List<IndexEntry> entries = new ArrayList<>();

@@ -54,6 +54,7 @@ class PagedIndexIT {
         for (int step : steps) {
             step(step, random);
             assertSame(random);
+            assertLastPinned(random);
         }
         for (Taken taken : snapshots) {
             assertThat(decoded(taken.snapshot(), random.nextInt(IndexBlockCodec.MIN_BYTES, 500)))
@@ -251,6 +252,18 @@ class PagedIndexIT {
                 return 1000 + asked[0] - 1;
             }
         });
+    }
+
+    private void assertLastPinned(Random random) {
+        long from = backlog.nextSequence() - random.nextInt(model.size() + 10);
+        long to = from + random.nextInt(random.nextBoolean() ? 5 : 3_000);
+        long[] expected = {Long.MIN_VALUE};
+        backlog.forEachNumbered((sequence, _, _, _, _, _, message) -> {
+            if (message != null && from <= sequence && sequence < to) {
+                expected[0] = sequence;
+            }
+        });
+        assertThat(backlog.lastPinned(from, to)).isEqualTo(expected[0]);
     }
 
     private void assertSame(Random random) {
