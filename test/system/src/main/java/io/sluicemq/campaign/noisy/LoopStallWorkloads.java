@@ -38,6 +38,8 @@ final class LoopStallWorkloads implements AutoCloseable {
     private static final int HEAP_MEBIBYTES = 2048;
     private static final int QUEUES = 1000;
     private static final int MESSAGES_PER_QUEUE = 1000;
+    private static final int MIXED_MESSAGES = 2_000_000;
+    private static final int MIXED_BATCH = 500;
     private static final int POLICIES = 200;
     private static final int SUBSCRIBERS = 500;
     private static final int DISCONNECTS = 4000;
@@ -101,6 +103,32 @@ final class LoopStallWorkloads implements AutoCloseable {
         return own(new LoopTimeBystander(broker)).measure(() -> {
             broker.httpSend("PUT", "/api/policies/%2F/" + prefix, policy(prefix, "^" + prefix, 0, 1));
             awaitDepth(client, prefix, queues, 1);
+        });
+    }
+
+    Duration mixedBacklog() throws Exception {
+        BrokerProcess broker = start("");
+        mix(broker, "warm-up", MIXED_MESSAGES / WARM_UP_DIVISOR);
+        return mix(broker, "mixed", MIXED_MESSAGES);
+    }
+
+    /** The persistent messages are paged out, while the transient ones between them stay in memory. */
+    private Duration mix(BrokerProcess broker, String queue, int messages) throws Exception {
+        RawAmqp091Client client = own(RawAmqp091Client.withChannel(broker.port()));
+        client.send(1, new AMQP.Queue.Declare.Builder().queue(queue).durable().build());
+        client.expect(1, AMQP.Queue.DeclareOk.class);
+        byte[] method = RawAmqp091Client.bytes(1, new AMQP.Basic.Publish.Builder().routingKey(queue).build());
+        byte[] header =
+                RawAmqp091Client.bytes(new AMQP.BasicProperties.Builder().deliveryMode(2).build().toFrame(1, 0));
+        byte[] transientMessage = LoopTimeBystander.emptyMessage(queue, null);
+        byte[][] batch = IntStream.range(0, MIXED_BATCH / 2).boxed()
+                .flatMap(_ -> Stream.of(method, header, transientMessage)).toArray(byte[][]::new);
+        return own(new LoopTimeBystander(broker)).measure(() -> {
+            for (int sent = MIXED_BATCH; sent <= messages; sent += MIXED_BATCH) {
+                client.send(batch);
+                client.depth(1, queue); // a lone user's flood would take its whole quantum
+            }
+            awaitDepth(client, queue, messages);
         });
     }
 

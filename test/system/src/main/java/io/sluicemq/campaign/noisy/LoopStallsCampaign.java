@@ -28,6 +28,7 @@ public final class LoopStallsCampaign implements Callable<Integer> {
         DISCONNECTS("4,000 subscribers lose their sockets at once"),
         BINDINGS("a queue with 100,000 bindings gets a policy, and is deleted with its consumer"),
         UNACKNOWLEDGED("a consumer holds 300,000 persistent messages during checkpoints, and loses its socket"),
+        MIXED_BACKLOG("a queue accumulates two million messages, of which every second one is persistent"),
         LOGINS("1,000 clients log in at once on a cluster with TLS between its nodes");
 
         final String description;
@@ -79,6 +80,7 @@ public final class LoopStallsCampaign implements Callable<Integer> {
                 case DISCONNECTS -> workloads.disconnects();
                 case BINDINGS -> workloads.bindings();
                 case UNACKNOWLEDGED -> workloads.unacknowledged();
+                case MIXED_BACKLOG -> workloads.mixedBacklog();
                 case LOGINS -> workloads.logins();
             };
             // A relayed confirm also waits while one node is descheduled, during which the loop of the other keeps working.
