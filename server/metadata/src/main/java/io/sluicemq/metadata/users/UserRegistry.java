@@ -68,7 +68,7 @@ public final class UserRegistry extends EditedAccounts implements UserDirectory,
     /** Replaced under this object's lock; read without it. */
     private volatile UserSources state;
 
-    private volatile Set<String> loopbackNames = Set.of();
+    private volatile List<String> loopbackNames = List.of();
 
     /** Null unless the broker is a shard. */
     private @Nullable User shardUser;
@@ -431,7 +431,7 @@ public final class UserRegistry extends EditedAccounts implements UserDirectory,
 
     @Override
     public void restrictNewUsersToLoopback(Set<String> names) {
-        loopbackNames = Set.copyOf(names);
+        loopbackNames = List.copyOf(names);
     }
 
     private UsersFileContents restrictNewUsers(UsersFileContents before, UsersFileContents after) {
