@@ -140,15 +140,15 @@ final class StoredReadyIndex extends StoredIndex {
                 last = nextStored == from ? requireNonNull(blockFrom(from)).lastSequence() : nextKept.last();
                 continue;
             }
-            // No leaf fits before this entry. A mixed backlog has millions of such short runs, which every pass would collect.
-            last = index.lastPinned(from, Math.min(from + leafEntries, nextStored));
-            if (last >= from) {
-                continue;
-            }
             if ((written > 0 || (index.hasRetention() && from > first)) && !store().jobs().hasTime()) {
                 resumeAt = index.hasRetention() ? from : Long.MIN_VALUE;
                 scheduleStore();
                 return;
+            }
+            // No leaf fits before this entry. A mixed backlog has millions of such short runs, which every pass would collect.
+            last = index.lastPinned(from, Math.min(from + leafEntries, nextStored));
+            if (last >= from) {
+                continue;
             }
             List<IndexEntry> entries = index.collect(from, Math.min(nextKept.first(), nextStored) - 1, leafEntries);
             last = entries.getLast().sequence();
