@@ -19,8 +19,8 @@ import org.jspecify.annotations.Nullable;
  * idle connection of the largest holder has been evicted.
  *
  * <p>A connection is idle if the broker has waited for its client for the grace period, during which no client of its address
- * has logged in. A reconnect storm therefore only waits. An address whose connections keep being evicted gets a short grace
- * period, so that its flood drains quickly. So does a connection that a later one has overtaken by logging in, because
+ * has logged in. A reconnect storm therefore only waits, as long as its logins continue. An address whose connections keep being evicted gets a short grace
+ * period, so that its flood drains quickly. So does a connection that a later one has overtaken by logging in, once logins pause briefly, because
  * neither the network nor the broker is then slow. The periods are shortest before the first response, because a client
  * sends its first request without a round trip. Thread-safe; callbacks run outside the lock.
  */
