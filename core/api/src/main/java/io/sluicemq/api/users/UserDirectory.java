@@ -24,10 +24,10 @@ public interface UserDirectory extends AccountDirectory {
     boolean hasStoredDefaultGuest();
 
     /**
-     * Restricts each user that is later created with one of these names to loopback, until the broker stops. This takes
+     * Makes every later change restrict the stored users with these names to loopback, until the broker stops. This takes
      * precedence over the request: a listed {@code guest} is restricted even if its definition says otherwise.
      */
-    void restrictNewUsersToLoopback(Set<String> names);
+    void restrictToLoopback(Set<String> names);
 
     /** Returns the reasons for which {@link #putAll} would reject the definitions. */
     List<String> check(List<UserDefinition> definitions);

@@ -422,7 +422,7 @@ public final class UserRegistry extends EditedAccounts implements UserDirectory,
                 boolean onlyGuest = new UserSources(configured, stored).hasOnlyGuest();
                 UsersFileContents after = update.apply(configured, onlyGuest ? DefaultGuest.addIfKept(before) : before);
                 return requireUniqueNames(configured,
-                        requireKnownGroups(configured, before, restrictNewUsers(before, after)));
+                        requireKnownGroups(configured, before, restrictListedUsers(after)));
             });
         } catch (IllegalArgumentException e) {
             throw invalid(e);
@@ -430,12 +430,12 @@ public final class UserRegistry extends EditedAccounts implements UserDirectory,
     }
 
     @Override
-    public void restrictNewUsersToLoopback(Set<String> names) {
+    public void restrictToLoopback(Set<String> names) {
         loopbackNames = List.copyOf(names);
     }
 
-    private UsersFileContents restrictNewUsers(UsersFileContents before, UsersFileContents after) {
-        List<StoredUser> restricted = loopbackNames.stream().filter(name -> before.find(kind(), name).isEmpty())
+    private UsersFileContents restrictListedUsers(UsersFileContents after) {
+        List<StoredUser> restricted = loopbackNames.stream()
                 .flatMap(name -> after.find(kind(), name).stream()).map(StoredUser::restrictedToLoopback).toList();
         return restricted.isEmpty() ? after : after.with(kind(), restricted);
     }

@@ -168,7 +168,7 @@ record StandInServer(ImageEnvironment environment, ImagePlan plan, PrintWriter l
                 users.put(user.name(), new UserChange(null, null, !user.loopbackOnly()), ACTOR);
             }
         }
-        users.restrictNewUsersToLoopback(restricted);
+        users.restrictToLoopback(restricted);
     }
 
     @Override

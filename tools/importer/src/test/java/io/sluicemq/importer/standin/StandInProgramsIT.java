@@ -215,12 +215,13 @@ class StandInProgramsIT {
     void shouldRestrictAListedUserToLoopbackWhicheverToolCreatesIt() throws Exception {
         String hash = "A".repeat(48); // a salt and a SHA-256 digest in Base64, because hashing a password takes seconds
         write("conf.d/20.conf", "loopback_users.ann = true\nloopback_users.bob = true\nloopback_users.eve = true");
-        write("users.json", "{\"users\": [{\"name\": \"eve\", \"tags\": []}]}");
+        write("users.json", "{\"users\": [{\"name\": \"eve\", \"loopback_only\": false, \"tags\": []}]}");
         restart();
 
         run("rabbitmqctl add_user --pre-hashed-password ann " + hash);
         run("rabbitmqadmin declare user name=bob tags= password_hash=" + hash);
         run("rabbitmqctl import_definitions /etc/rabbitmq/users.json");
+        run("rabbitmqctl import_definitions /etc/rabbitmq/users.json"); // updates the user
         run("rabbitmqctl add_user --pre-hashed-password other " + hash);
 
         assertThat(broker.users().list()).filteredOn(user -> user.loopbackOnly()).map(user -> user.name())
