@@ -11,6 +11,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.function.Function;
 import java.util.function.Predicate;
+import java.util.function.UnaryOperator;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
@@ -95,6 +96,14 @@ public record PermissionGrant(List<ResourceNamePattern> configure, List<Resource
         PermissionGrant bound = new PermissionGrant(map(configure, bind), map(write, bind), map(read, bind),
                 mapValues(topics, keys -> keys.with(variables)));
         return bound.equals(this) ? this : bound; // connections share a grant without variables
+    }
+
+    @Override
+    public PermissionGrant forQueuesOf(String address) {
+        UnaryOperator<List<ResourceNamePattern>> applicable =
+                patterns -> patterns.stream().filter(each -> !each.hasExceptionFor(address)).toList();
+        return new PermissionGrant(applicable.apply(configure), applicable.apply(write), applicable.apply(read),
+                topics);
     }
 
     private static <A, B> List<B> map(List<A> list, Function<A, B> function) {

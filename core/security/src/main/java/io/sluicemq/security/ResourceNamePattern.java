@@ -202,7 +202,12 @@ public final class ResourceNamePattern {
     /** Returns whether this covers every name that a binding key matches. False for any regex but match-all. */
     boolean matchesAllOf(String bindingKey) {
         return matchesAll || regex == null && !hasVariables && wildcards.covers(WildcardPattern.of(bindingKey))
-                && exceptions.stream().noneMatch(each -> each.mayMatchSomeOf(bindingKey));
+                && !hasExceptionFor(bindingKey);
+    }
+
+    /** Returns whether an exception may match some name that a binding key matches. */
+    boolean hasExceptionFor(String bindingKey) {
+        return exceptions.stream().anyMatch(each -> each.mayMatchSomeOf(bindingKey));
     }
 
     boolean mayMatchSomeOf(String bindingKey) {

@@ -27,6 +27,14 @@ class PatternExceptionTest {
         assertThat(name.matches(ResourceNamePattern.regexOf(PATTERNS))).isEqualTo(allowed);
     }
 
+    @ParameterizedTest
+    @CsvSource({"orders, true", "orders.#, true", "payroll.eu, false", "hr, false", "*.eu, false", "#, false"})
+    void shouldNotReachAnExceptionThroughAQueueWithAnotherName(String address, boolean allowed) {
+        assertThat(grant.forQueuesOf(address).allows(Permission.READ, "salaries")).isEqualTo(allowed);
+        assertThat(grant.forQueuesOf(address).allowsSendingTo("salaries")).isEqualTo(allowed);
+        assertThat(grant.forQueuesOf(address).allows(Permission.READ, "payroll.public")).isTrue();
+    }
+
     @Test
     void shouldNotReachAnExceptionThroughAWildcard() {
         assertThat(List.of("#", "*", "*.eu", "orders.#"))

@@ -48,6 +48,11 @@ record PermissionUnion(List<VirtualHostPermissions> parts) implements VirtualHos
     }
 
     @Override
+    public VirtualHostPermissions forQueuesOf(String address) {
+        return new PermissionUnion(parts.stream().map(part -> part.forQueuesOf(address)).toList());
+    }
+
+    @Override
     public boolean mayAllowSomeMatching(Permission permission, String bindingKey) {
         return parts.stream().anyMatch(part -> part.mayAllowSomeMatching(permission, bindingKey));
     }

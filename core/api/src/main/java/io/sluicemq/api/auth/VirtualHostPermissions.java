@@ -78,6 +78,16 @@ public interface VirtualHostPermissions {
         return this;
     }
 
+    /**
+     * Returns the permissions that apply to a queue of an address with another name. They lack each pattern that has an
+     * exception for the address, because the queue holds the messages of that address.
+     *
+     * @param address a name, or the binding key of a subscription
+     */
+    default VirtualHostPermissions forQueuesOf(String address) {
+        return this;
+    }
+
     /** Returns whether the permission may cover some name that a binding key matches. True if that is uncertain. */
     default boolean mayAllowSomeMatching(Permission permission, String bindingKey) {
         return allows(permission, bindingKey);

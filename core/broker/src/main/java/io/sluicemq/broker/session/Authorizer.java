@@ -87,6 +87,17 @@ public final class Authorizer {
         return permissions;
     }
 
+    /** Returns the permissions that apply to a queue's name. An exception for its address also excludes the queue. */
+    private VirtualHostPermissions permissionsForQueue(String name) {
+        if (!(host.table().queue(name) instanceof QueueProxy queue) || queue.spec().address().equals(name)) {
+            return permissions();
+        }
+        QueueSpec spec = queue.spec();
+        return permissions().forQueuesOf(spec.address().equals(TOPIC_EXCHANGE)
+                ? Objects.toString(spec.arguments().get(QueueSpec.SUBSCRIPTION_KEY), "#")
+                : spec.address());
+    }
+
     boolean mayUseVirtualHost() {
         return user.canAccess(host.name());
     }
@@ -130,20 +141,21 @@ public final class Authorizer {
     }
 
     private boolean isPermitted(QueueOperation operation, String name) {
+        VirtualHostPermissions granted = permissionsForQueue(name);
         return switch (operation) {
             case DECLARE -> true; // the permissions depend on the declaration: see declareQueue
             case INSPECT -> hasAnyPermission(name) || mayRead(name) || ownsSubscription(name);
-            case BIND -> permissions().allows(Permission.WRITE, name) || ownsTemporaryQueue(name);
-            case PUBLISH -> permissions().allowsSendingTo(name);
-            case RETRY -> permissions().allowsSendingTo(name) || acceptsReplies(host.table(), DEFAULT_EXCHANGE, name);
+            case BIND -> granted.allows(Permission.WRITE, name) || ownsTemporaryQueue(name);
+            case PUBLISH -> granted.allowsSendingTo(name);
+            case RETRY -> granted.allowsSendingTo(name) || acceptsReplies(host.table(), DEFAULT_EXCHANGE, name);
             case CONSUME, GET, BROWSE, TRANSFER -> mayRead(name);
             // Ownership grants nothing, because an earlier queue of this name may have been another user's subscription.
-            case TRACE -> permissions().allows(Permission.READ, name)
-                    && (permissions().allowsExchange(Permission.READ, name)
+            case TRACE -> granted.allows(Permission.READ, name)
+                    && (granted.allowsExchange(Permission.READ, name)
                             || (host.table().queue(name) != null && ownershipOf(name).user() == null));
             // The readers of a topic must not do these to each other's queues.
-            case REMOVE, PURGE, SUSPEND -> mayRead(name) && (permissions().allows(Permission.READ, name) || owns(name));
-            case DELETE -> permissions().allows(Permission.CONFIGURE, name) || owns(name);
+            case REMOVE, PURGE, SUSPEND -> mayRead(name) && (granted.allows(Permission.READ, name) || owns(name));
+            case DELETE -> granted.allows(Permission.CONFIGURE, name) || owns(name);
         };
     }
 
@@ -302,7 +314,7 @@ public final class Authorizer {
 
     private boolean mayRead(String name) {
         QueueProxy queue = host.table().queue(name);
-        boolean granted = permissions().allows(Permission.READ, name);
+        boolean granted = permissionsForQueue(name).allows(Permission.READ, name);
         return queue == null ? granted : switch (queue.ownership().kind()) {
             case ORDINARY -> granted;
             case TEMPORARY -> granted || queue.ownership().connection() == session;

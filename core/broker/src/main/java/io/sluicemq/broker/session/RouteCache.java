@@ -116,7 +116,9 @@ final class RouteCache {
             return PublishResult.REQUEST; // never cached, so that other messages do not pay for the test
         }
         VirtualHostPermissions allowedBy = authorizer == null ? null : authorizer.permissions();
-        if (authorizer != null && (cached == null || cached.allowedBy != allowedBy)) {
+        // The permissions for a queue depend on its address, so a change of the topology can revoke them.
+        if (authorizer != null
+                && (cached == null || cached.allowedBy != allowedBy || cached.version != table.version())) {
             if (!authorizer.mayPublish(message, null)) {
                 if (!authorizer.mayPublish(message, table)) {
                     return PublishRefusal.NO_ACCESS;

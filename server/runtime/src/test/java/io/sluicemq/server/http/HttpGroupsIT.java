@@ -16,6 +16,7 @@ import java.nio.file.Path;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
+import org.assertj.core.api.ThrowableAssert.ThrowingCallable;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
@@ -120,6 +121,31 @@ class HttpGroupsIT {
         publish(connection, "ann-1", 1);
         publish(connection, "d.ann", 1);
         assertThatThrownBy(() -> publish(connection, "bob-1", 1)).hasStackTraceContaining("ACCESS_REFUSED");
+        connection.abort();
+    }
+
+    @Test
+    void shouldExcludeTheQueuesOfAnExceptedAddress() throws Exception {
+        put("group-permissions/%2F/devices", "{'configure_patterns': [@], 'write_patterns': [@], 'read_patterns': [@]}"
+                .replace("@", "'# except payroll.#'"));
+        Connection connection = connect();
+        Channel earlier = connection.createChannel();
+        earlier.basicPublish("", "salaries", null, new byte[1]); // the session remembers that it was allowed
+        earlier.basicQos(1);
+        put("queues/%2F/salaries", "{'durable': true, 'arguments': {'x-topic': 'payroll.eu'}}");
+        put("queues/%2F/audit", "{'durable': true, 'arguments': {'x-topic': 'news'}}");
+
+        assertThat(connection.createChannel().basicGet("audit", true)).isNull();
+        List<ThrowingCallable> requests = List.of(
+                () -> connection.createChannel().basicGet("salaries", true),
+                () -> connection.createChannel().queuePurge("salaries"),
+                () -> connection.createChannel().queueBind("salaries", "amq.fanout", ""),
+                () -> connection.createChannel().queueDelete("salaries"),
+                () -> {
+                    earlier.basicPublish("", "salaries", null, new byte[1]);
+                    earlier.basicQos(1);
+                });
+        requests.forEach(request -> assertThatThrownBy(request).hasStackTraceContaining("ACCESS_REFUSED"));
         connection.abort();
     }
 
