@@ -20,7 +20,8 @@ public final class RequestBinder {
     /** Tools repeat the path in the body, and send a resource back with the read-only fields that they have read. */
     private static final Set<String> RABBITMQ_FIELDS = Set.of(
             "name", "vhost", "user", "username", "node", "exclusive", "queue_type", "tracing", "metadata", "limits",
-            "state", "policy", "operator_policy", "effective_policy_definition", "memory", "disk_reads", "disk_writes",
+            "has_password", "changeable", "state", "policy", "operator_policy", "effective_policy_definition", "memory",
+            "disk_reads", "disk_writes",
             "source", "destination", "destination_type", "properties_key", "queue", "exchange", "delivery_mode",
             "headers", "props", "defaultqueuetype", "consumers", "consumer_capacity", "consumer_details",
             "consumer_utilisation", "message_stats", "message_bytes", "message_bytes_paged_out",
