@@ -188,7 +188,10 @@ final class ArtemisTranslator {
 
     /** Translates a match. HornetQ's {@code jms.#} becomes one pattern for queues and one for topics. */
     List<String> patterns(SourceNode match) {
-        String text = match.text();
+        return patterns(match, match.text());
+    }
+
+    private List<String> patterns(SourceNode match, String text) {
         List<String> words = List.of(text.split(Pattern.quote(delimiter), -1));
         if (!delimiter.equals(".") && words.size() > 1) {
             if (words.contains(anyWords) || words.contains(singleWord)) {
@@ -344,6 +347,7 @@ final class ArtemisTranslator {
             }
         }
         queuesByAddress.computeIfAbsent(address, key -> new ArrayList<>()).add(name);
+        config.access.queue(name, address);
     }
 
     private static @Nullable String filter(SourceNode filter) {
@@ -366,17 +370,26 @@ final class ArtemisTranslator {
 
     private void securitySetting(SourceNode setting) {
         Map<String, Set<String>> roles = new HashMap<>();
-        List<String> patterns;
         try {
-            if (isManagement(setting) || hasLiteralPrefix(setting, setting.get("match", "name"))) {
+            SourceNode match = setting.get("match", "name");
+            if (isManagement(setting)) {
                 return;
+            } else if (match.text().contains("::")) {
+                List<String> parts = Stream.of(match.text().split("::", 2))
+                        .map(part -> withoutPrefix(patterns(match, part).getFirst())).toList();
+                config.access.queueRule(setting, parts.getFirst(), parts.getLast(), roles);
+                setting.approximated("a rule for one queue grants nothing, so grant queues:" + parts.getLast()
+                        + " to its roles; a role that may not consume from the queue cannot read its address either");
+            } else if (hasLiteralPrefix(setting, match)) {
+                return;
+            } else {
+                patterns(match).forEach(
+                        pattern -> config.access.rule(new RolePermissions.AccessRule(setting, pattern, roles, true)));
             }
-            patterns = patterns(setting.get("match", "name"));
         } catch (RejectedSettingException e) {
             config.access.unknownRestriction(setting);
             throw e;
         }
-        patterns.forEach(pattern -> config.access.rule(new RolePermissions.AccessRule(setting, pattern, roles, true)));
         setting.each("permission", permission -> {
             String type = permission.get("type").text();
             Set<String> names = Set.copyOf(permission.get("roles").words());

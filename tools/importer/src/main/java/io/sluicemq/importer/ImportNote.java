@@ -50,6 +50,10 @@ public record ImportNote(ConfigLocation location, Kind kind, String setting, Str
     /** Starts the reason of a note with the impact {@link Impact#ACCESS}. */
     static final String WIDER_ACCESS = "may widen access: ";
 
+    /** The settings that restrict logins or access, so that the broker may allow more without them. */
+    private static final Pattern RESTRICTS_ACCESS = Pattern.compile("^(auth_|loopback_users|ssl_options|ssl_cert_login"
+            + "|default_(user_tags|permissions))|(^|/)security-setting-plugin");
+
     private static final Pattern AFFECTS_MESSAGES = Pattern.compile("(?i)divert|composite|virtual(Topic|Dest)|mirror"
             + "|bridge|federation|stream|networkConnector|shovel|amqp-connection|dead-?letter|dla|expir|deliver|-ttl"
             + "|full-policy|page-limit|filter|selector|transformer|routing-type|ha-policy|cluster|retention|retroactive"
@@ -71,7 +75,7 @@ public record ImportNote(ConfigLocation location, Kind kind, String setting, Str
         if (kind == Kind.NOT_NEEDED) {
             return Impact.HARMLESS;
         }
-        if (reason.startsWith(WIDER_ACCESS)) {
+        if (reason.startsWith(WIDER_ACCESS) || (kind == Kind.UNSUPPORTED && RESTRICTS_ACCESS.matcher(names()).find())) {
             return Impact.ACCESS;
         }
         return AFFECTS_MESSAGES.matcher(names()).find() ? Impact.MESSAGES : Impact.BEHAVIOR;

@@ -1,9 +1,14 @@
 package io.sluicemq.importer;
 
+import io.sluicemq.api.users.AdminRole;
 import io.sluicemq.api.users.PermissionPatterns;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
 import java.util.Objects;
+import java.util.Optional;
+import java.util.Set;
+import java.util.TreeSet;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
@@ -15,6 +20,8 @@ final class RabbitMqConfTranslator {
     private static final Pattern ADDRESS = Pattern.compile("(?:(.+):)?(\\d{1,5})");
     private static final Pattern DECIMAL_SIZE = Pattern.compile("(?i)(\\d{1,6})([kmgt])b");
     private static final String LOOPBACK_USERS = "loopback_users";
+    private static final String MECHANISMS = "auth_mechanisms";
+    static final String NEEDS_MECHANISM = MECHANISMS + " needs PLAIN, AMQPLAIN or EXTERNAL";
     static final String ALL_INTERFACES = "0.0.0.0";
 
     private static final List<SettingMapping> BROKER = List.of(
@@ -34,6 +41,7 @@ final class RabbitMqConfTranslator {
 
     private final ImportedConfig config;
     private final SourceNode file;
+    private final List<OutputNode> amqpListeners = new ArrayList<>();
 
     RabbitMqConfTranslator(ImportedConfig config, SourceNode file) {
         this.config = config;
@@ -42,6 +50,9 @@ final class RabbitMqConfTranslator {
 
     void translate() {
         translateBroker();
+        if (!amqpListeners.isEmpty()) {
+            mechanisms().ifPresent(this::restrictMechanisms);
+        }
         file.find("default_user", "default_pass", "default_vhost").ifPresent(node -> node.translate(this::defaultUser));
         file.peek().stream().filter(node -> node.name().startsWith(LOOPBACK_USERS))
                 .forEach(node -> node.translate(this::loopbackUser));
@@ -59,6 +70,7 @@ final class RabbitMqConfTranslator {
             // RabbitMQ keeps its default listener beside the others.
             config.listener(listeners.getFirst(), "amqp", ALL_INTERFACES, 5672,
                     SourceProtocols.ofRabbitMq("listeners.tcp"), null);
+            amqpListeners.add(config.root.at("listeners").at("amqp"));
         }
     }
 
@@ -90,6 +102,9 @@ final class RabbitMqConfTranslator {
         }
         config.expectUsers(node);
         config.root.at("listeners").add(name, listener);
+        if (node.name().startsWith("listeners.")) {
+            amqpListeners.add(listener);
+        }
     }
 
     /** Returns {@code mqtt-tcp-1} for the key {@code mqtt.listeners.tcp.1}. */
@@ -120,13 +135,55 @@ final class RabbitMqConfTranslator {
         }
         OutputNode user = new OutputNode(source).put("name", name).put("password", password)
                 .put("loopback-only", name.equals("guest") ? true : null)
-                .put("role", file.flag("default_user_tags.administrator", true) ? "administrator" : null);
+                .put("role", AdminRole.ofRabbitMqTags(defaultUserTags()).map(AdminRole::label).orElse(null));
         OutputNode grant = user.at("permissions").element("virtual-host", config.virtualHost(host));
         for (String permission : List.of("configure", "write", "read")) {
             String regex = file.text("default_permissions." + permission, ".*");
             grant.put(permission, regex.isEmpty() ? List.of() : List.of(PermissionPatterns.RABBITMQ + regex));
         }
         config.root.at("users").append(name, user);
+    }
+
+    /** Any listed tag replaces the default one. */
+    List<String> defaultUserTags() {
+        return List.copyOf(enabledNames("default_user_tags", "administrator"));
+    }
+
+    /** Reads a list that has the form {@code KEY.NAME = true}, or {@code KEY = none}. */
+    Set<String> enabledNames(String key, String otherwise) {
+        List<SourceNode> entries = below(key);
+        Set<String> names = new TreeSet<>(entries.isEmpty() && !file.has(key) ? Set.of(otherwise) : Set.of());
+        entries.forEach(entry -> entry.translate(node -> {
+            if (node.flag()) {
+                names.add(node.name().substring(key.length() + 1));
+            }
+        }));
+        file.each(key, node -> {
+            node.oneOf(SettingMapping.NONE);
+            names.clear();
+        });
+        return names;
+    }
+
+    List<SourceNode> below(String key) {
+        return file.peek().stream().filter(node -> node.name().startsWith(key + ".")).toList();
+    }
+
+    /** Returns the SASL mechanisms of the AMQP listeners, if the file lists them. */
+    Optional<List<String>> mechanisms() {
+        List<String> names = below(MECHANISMS).stream().map(node -> node.text().toUpperCase(Locale.ROOT)).toList();
+        return names.isEmpty() && !file.has(MECHANISMS) ? Optional.empty() : Optional.of(names);
+    }
+
+    /** No imported listener has an anonymous user. One with an unsupported mechanism is commented out. */
+    private void restrictMechanisms(List<String> mechanisms) {
+        List<String> withCredentials = mechanisms.stream().filter(each -> !each.equals("ANONYMOUS")).toList();
+        for (OutputNode listener : amqpListeners) {
+            listener.put("sasl-mechanisms", withCredentials);
+            if (withCredentials.isEmpty()) {
+                listener.disable(NEEDS_MECHANISM);
+            }
+        }
     }
 
     private void loopbackUser(SourceNode node) {

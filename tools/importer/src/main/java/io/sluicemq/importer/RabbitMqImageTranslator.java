@@ -11,12 +11,9 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.Locale;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
-import java.util.Set;
-import java.util.TreeSet;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
@@ -33,6 +30,7 @@ public final class RabbitMqImageTranslator {
     private final List<String> translated = new ArrayList<>();
     private final ImportedConfig config = new ImportedConfig();
     private final SourceNode conf = SourceNode.document("rabbitmq.conf", null);
+    private final RabbitMqConfTranslator confTranslator = new RabbitMqConfTranslator(config, conf);
     private final Map<String, Setting> settings;
     private final RabbitMqPlugins plugins;
     private final List<String> readyLines = new ArrayList<>();
@@ -54,7 +52,7 @@ public final class RabbitMqImageTranslator {
         plugins.report(translated, notes);
         applyDefaults();
         settings.forEach((key, setting) -> conf.add(key, setting.location(), setting.value()));
-        new RabbitMqConfTranslator(config, conf).translateBroker();
+        confTranslator.translateBroker();
         listeners();
         management();
         metrics();
@@ -62,7 +60,7 @@ public final class RabbitMqImageTranslator {
         conf.each("default_queue_type", node -> node.oneOf("classic", "quorum"));
         ImagePlan.Definitions everyStart = new ImagePlan.Definitions(definitions,
                 flag("definitions.skip_if_unchanged", false),
-                enabledNames("loopback_users", GUEST),
+                confTranslator.enabledNames("loopback_users", GUEST),
                 conf.text("default_queue_type", "").equalsIgnoreCase(VirtualHostMetadata.QUORUM)
                         ? VirtualHostMetadata.QUORUM
                         : VirtualHostMetadata.CLASSIC);
@@ -133,25 +131,9 @@ public final class RabbitMqImageTranslator {
         }
     }
 
-    private List<SourceNode> below(String key) {
-        return conf.peek().stream().filter(node -> node.name().startsWith(key + ".")).toList();
-    }
-
     private boolean flag(String key, boolean otherwise) {
         conf.each(key, SourceNode::flag); // reports an invalid value
         return conf.findText(key).map(text -> text.matches("(?i)true|1")).orElse(otherwise);
-    }
-
-    /** Reads a list that has the form {@code KEY.NAME = true}, or {@code KEY = none}. */
-    private Set<String> enabledNames(String key, String otherwise) {
-        Set<String> names = new TreeSet<>(hasKey(key) ? Set.of() : Set.of(otherwise));
-        below(key).stream().filter(node -> flag(node.name(), false))
-                .forEach(node -> names.add(node.name().substring(key.length() + 1)));
-        conf.each(key, node -> {
-            node.oneOf(NONE);
-            names.clear();
-        });
-        return names;
     }
 
     // ---- listeners
@@ -209,7 +191,7 @@ public final class RabbitMqImageTranslator {
     }
 
     private void minVersion(OutputNode tls, String section) {
-        List<String> versions = below(section + ".versions").stream().map(SourceNode::text).toList();
+        List<String> versions = confTranslator.below(section + ".versions").stream().map(SourceNode::text).toList();
         tls.put("min-version", versions.equals(List.of("tlsv1.3")) ? "1.3" : null);
     }
 
@@ -234,15 +216,17 @@ public final class RabbitMqImageTranslator {
             if (flag(plugin + ".ssl_cert_login", false)) {
                 mechanisms.add("EXTERNAL");
             }
-        } else if (hasKey("auth_mechanisms")) {
-            mechanisms.clear();
-            below("auth_mechanisms").forEach(node -> mechanisms.add(node.text().toUpperCase(Locale.ROOT)));
+        } else {
+            confTranslator.mechanisms().ifPresent(listed -> {
+                mechanisms.clear();
+                mechanisms.addAll(listed);
+            });
         }
         if (mechanisms.remove("ANONYMOUS") && !user.equals(NONE) && !password.isEmpty()) {
             listener.put("anonymous-user", user).put("anonymous-password", password);
         }
         if (mechanisms.isEmpty()) {
-            throw listener.origin().unsupported("auth_mechanisms needs PLAIN, AMQPLAIN or EXTERNAL");
+            throw listener.origin().unsupported(RabbitMqConfTranslator.NEEDS_MECHANISM);
         } else if (mechanisms.contains("EXTERNAL") && listener.has("tls")
                 && !conf.text("ssl_cert_login_from", "").equals("common_name")) {
             notes.add(new ImportNote(listener.origin().location(), Kind.UNSUPPORTED, "ssl_cert_login_from",
@@ -271,14 +255,15 @@ public final class RabbitMqImageTranslator {
     /** The port for metrics has no TLS or login and shares the HTTP port's address, so it stays closed for anything else. */
     private void metrics() {
         Object httpHost = config.root.at("http").at("host").content();
-        List<SourceNode> restrictions = below("prometheus").stream().filter(node -> switch (node.name()) {
-            case "prometheus.ssl.port" -> true;
-            case "prometheus.tcp.listener" -> node.text().equals(NONE);
-            case "prometheus.authentication.enabled" -> flag(node.name(), false);
-            case "prometheus.tcp.ip" -> !List.of(httpHost, RabbitMqConfTranslator.ALL_INTERFACES, "::")
-                    .contains(node.text());
-            default -> false;
-        }).toList();
+        List<SourceNode> restrictions =
+                confTranslator.below("prometheus").stream().filter(node -> switch (node.name()) {
+                    case "prometheus.ssl.port" -> true;
+                    case "prometheus.tcp.listener" -> node.text().equals(NONE);
+                    case "prometheus.authentication.enabled" -> flag(node.name(), false);
+                    case "prometheus.tcp.ip" -> !List.of(httpHost, RabbitMqConfTranslator.ALL_INTERFACES, "::")
+                            .contains(node.text());
+                    default -> false;
+                }).toList();
         restrictions.forEach(node -> node.skip(Kind.APPROXIMATED,
                 "the port for metrics stays closed; they are at /metrics on the management port, with a login"));
         conf.each("prometheus.tcp.port",
@@ -328,7 +313,7 @@ public final class RabbitMqImageTranslator {
         List<List<String>> patterns = Stream.of("configure", "write", "read")
                 .map(permission -> patternsOf(conf.text("default_permissions." + permission, ".*"))).toList();
         return new ImagePlan.DefaultUser(conf.text("default_user", GUEST), conf.text("default_pass", GUEST),
-                List.copyOf(enabledNames("default_user_tags", "administrator")),
+                confTranslator.defaultUserTags(),
                 conf.text("default_vhost", ImportedConfig.DEFAULT_HOST),
                 new PermissionPatterns(patterns.get(0), patterns.get(1), patterns.get(2)));
     }

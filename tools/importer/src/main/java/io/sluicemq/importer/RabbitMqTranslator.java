@@ -73,11 +73,15 @@ final class RabbitMqTranslator {
         } else if (!source.text("password_hash", "").isEmpty()) {
             user.put("password-hash", source.text("password_hash", ""))
                     .put("hashing-algorithm", algorithm.equals("sha256") ? null : algorithm);
-            source.get("password_hash").approximated("SCRAM cannot verify this hash, so clients must use PLAIN");
+            if (!algorithm.equals("scram")) {
+                source.get("password_hash").approximated("SCRAM cannot verify this hash, so clients must use PLAIN");
+            }
         } else {
             throw source.unsupported("the user has no password; use 'sluicemq user add --no-password'");
         }
-        if (name.equals("guest")) {
+        if (source.has("loopback_only")) { // an export of SluiceMQ
+            user.put("loopback-only", source.flag("loopback_only", false) ? true : null);
+        } else if (name.equals("guest")) {
             user.put("loopback-only", true);
             source.approximated(
                     "guest can log in only from the broker's machine, unless rabbitmq.conf sets loopback_users");

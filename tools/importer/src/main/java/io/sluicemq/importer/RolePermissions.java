@@ -65,6 +65,9 @@ final class RolePermissions {
         }
     }
 
+    /** A rule of Artemis for {@code address::queue}. It only restricts, because its queue may have another address here. */
+    private record QueueRule(String address, String queue, AccessRule rule) {}
+
     /** The roles that may create a subscription's queue. Without this entry in a rule, all its readers may. */
     static final String SUBSCRIBE = "subscribe";
 
@@ -74,6 +77,9 @@ final class RolePermissions {
     private final Map<String, OutputNode> users = new LinkedHashMap<>();
     private final Map<String, Set<String>> rolesByUser = new HashMap<>();
     private final List<AccessRule> rules = new ArrayList<>();
+    private final List<QueueRule> queueRules = new ArrayList<>();
+    /** The addresses of the declared queues that have other names. */
+    private final Map<String, String> addressByQueue = new TreeMap<>();
     private final List<SourceNode> logins = new ArrayList<>();
     private boolean unrestricted;
     private @Nullable SourceNode unknownRestriction;
@@ -103,6 +109,19 @@ final class RolePermissions {
     void rule(AccessRule rule) {
         logins.add(rule.source);
         rules.add(rule);
+    }
+
+    /** Records a rule for the queues of an address. Both arguments after {@code source} are patterns. */
+    void queueRule(SourceNode source, String address, String queue, Map<String, Set<String>> roles) {
+        logins.add(source);
+        queueRules.add(new QueueRule(address, queue, new AccessRule(source, queue, roles, true)));
+    }
+
+    /** Records a queue that the source broker authorizes by its address, whereas SluiceMQ also accepts its name. */
+    void queue(String name, String address) {
+        if (!name.equals(address)) {
+            addressByQueue.put(name, address);
+        }
     }
 
     /** Records an overriding rule whose pattern cannot be translated. Any wildcard might include its addresses. */
@@ -192,9 +211,15 @@ final class RolePermissions {
                             + " to allow that, grant read for " + TOPICS + rule.names());
             return Stream.empty();
         }
-        List<String> exceptions = rules.stream()
+        Stream<String> overridden = rules.stream()
                 .filter(other -> other.covers(kind) && other.replaces(rule) && !other.allows(kind, permission, role))
-                .map(AccessRule::names).distinct().toList();
+                .map(AccessRule::names);
+        List<String> exceptions =
+                Stream.concat(overridden, deniedByQueueRules(rule, kind, permission, role)).distinct().toList();
+        if (kind.equals(QUEUES)) {
+            exceptions =
+                    Stream.concat(exceptions.stream(), deniedByAddress(rule, exceptions, permission, role)).toList();
+        }
         if (kind.equals(TOPICS) && exceptions.isEmpty() && !rule.names().equals("#")
                 && ImportedConfig.covers(rule.names(), TOPIC_EXCHANGE)) {
             rule.source.approximated("the rule does not cover " + TOPIC_EXCHANGE + ", which would grant every topic");
@@ -204,6 +229,34 @@ final class RolePermissions {
                 ? Stream.empty()
                 : Stream.of(Stream.concat(Stream.of(kind + rule.names()), exceptions.stream())
                         .collect(Collectors.joining(PermissionPatterns.EXCEPT)));
+    }
+
+    /** Every reader of an address may consume from its queues, so a role that may not loses the address too. */
+    private Stream<String> deniedByQueueRules(AccessRule rule, String kind, String permission, String role) {
+        return queueRules.stream().filter(each -> !each.rule.allows(permission, Set.of(role)))
+                .flatMap(each -> Stream.of(kind.equals(QUEUES) ? each.queue : null,
+                        permission.equals("read") ? each.address : null))
+                .filter(Objects::nonNull).filter(names -> ImportedConfig.overlap(names, rule.names()));
+    }
+
+    /**
+     * Returns the declared queues whose names the rule matches, although the role may not use their addresses. It omits
+     * those that an exception already excludes by name or by address.
+     */
+    private Stream<String> deniedByAddress(AccessRule rule, List<String> exceptions, String permission, String role) {
+        return addressByQueue.entrySet().stream()
+                .filter(queue -> ImportedConfig.covers(rule.names(), queue.getKey())
+                        && !allowsAddress(queue.getValue(), permission, role)
+                        && exceptions.stream().noneMatch(each -> ImportedConfig.covers(each, queue.getKey())
+                                || ImportedConfig.covers(each, queue.getValue())))
+                .map(Map.Entry::getKey);
+    }
+
+    private boolean allowsAddress(String address, String permission, String role) {
+        List<AccessRule> matching =
+                rules.stream().filter(rule -> ImportedConfig.covers(rule.names(), address)).toList();
+        return matching.stream().anyMatch(rule -> rule.allows(permission, Set.of(role)) && matching.stream()
+                .noneMatch(other -> other.replaces(rule) && !other.allows(permission, Set.of(role))));
     }
 
     /** Replaces {@code queues:a} and {@code topics:a} with {@code a}. */

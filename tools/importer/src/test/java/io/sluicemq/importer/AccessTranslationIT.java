@@ -184,8 +184,7 @@ class AccessTranslationIT extends ImportFixture {
                         """.formatted(match, writer, reader) : """
                         <authorizationEntry %s="%s" write="%s" read="%s" admin="other"/>
                         """.formatted(kind, match.replace('#', '>'), writer, reader));
-                String regex = match.replace(".#", "\\b#").replace(".", "\\.").replace("*", "\\w+").replace("#", ".*");
-                for (String name : NAMES.stream().filter(each -> each.matches(regex)).toList()) {
+                for (String name : NAMES.stream().filter(each -> each.matches(regexOf(match))).toList()) {
                     for (String each : artemis ? List.of("queue", "topic") : List.of(kind)) {
                         Map.of(each.equals("queue") ? "write directly to " : "write topic ", writer,
                                 "read " + each + " ", reader).forEach(
@@ -206,6 +205,109 @@ class AccessTranslationIT extends ImportFixture {
                     .filteredOn(each -> each.matches("(read queue|write directly to|\\w+ topic) [\\w.]+"))
                     .containsExactlyInAnyOrderElementsOf(allowed.keySet());
         }
+    }
+
+    /** Artemis authorizes a queue by the rule for {@code address::queue}, or else by its address, but never by its name. */
+    @Test
+    void shouldOpenAQueueOfAnAddressOnlyToTheRolesThatArtemisAllows() throws IOException {
+        for (int round = 0; round < 4 * ROUNDS; round++) {
+            String address = pick(NAMES);
+            String queue = pick(NAMES.stream().filter(each -> !each.equals(address)).toList());
+            String type = pick(List.of("anycast", "multicast"));
+            StringBuilder xml = new StringBuilder("""
+                    <addresses><address name="%s"><%s><queue name="%s"/></%2$s></address></addresses>
+                    """.formatted(address, type, queue));
+            String qualified = address + "::" + queue;
+            List<String> matches = some(List.of("#", "a.#", "a.b.#", "a.b.c", "c.*", "c.d", qualified));
+            Map<String, Boolean> allowed = new HashMap<>();
+            for (String match : matches) {
+                String role = pick(List.of("app", "app", "other"));
+                xml.append("""
+                        <security-setting match="%s"><permission type="send" roles="%s"/>
+                        <permission type="consume" roles="%<s"/><permission type="createDurableQueue" roles="%<s"/>
+                        <permission type="deleteDurableQueue" roles="%<s"/></security-setting>
+                        """.formatted(match, role));
+                if (match.equals(qualified) || address.matches(regexOf(match))) {
+                    allowed.put(match.equals(qualified) ? "queue" : "address", role.equals("app"));
+                }
+            }
+            boolean expected = allowed.getOrDefault("queue", allowed.getOrDefault("address", false));
+
+            convert("source.xml", "<core>" + xml + "</core>");
+
+            PermissionGrant grant = PermissionGrant.of(imported("groups", "app"));
+            boolean readsAddress = type.equals("anycast")
+                    ? grant.allows(Permission.READ, address)
+                    : grant.allowsKey(Permission.READ, "amq.topic", address);
+            boolean usesName = Stream.of(Permission.values())
+                    .anyMatch(permission -> grant.forQueuesOf(address).allows(permission, queue));
+            if (!expected || allowed.getOrDefault("address", false)) {
+                assertThat(readsAddress).as("%s%s", xml, result.yaml()).isEqualTo(expected);
+            }
+            assertThat(usesName && !expected).as("%s%s", xml, result.yaml()).isFalse();
+        }
+    }
+
+    @ParameterizedTest
+    @ValueSource(booleans = {true, false})
+    void shouldGiveTheDefaultUserOnlyTheListedTagsAndMechanisms(boolean standIn) throws IOException {
+        Files.createDirectories(directory.resolve("etc/rabbitmq"));
+        for (int round = 0; round < ROUNDS; round++) {
+            List<String> mechanisms = some(List.of("PLAIN", "AMQPLAIN"));
+            List<String> listed = round % 5 == 0 ? List.of() : some(List.of("administrator", "management"));
+            List<String> tags = listed.isEmpty()
+                    ? List.of("administrator")
+                    : listed.stream().filter(_ -> random.nextBoolean()).toList();
+            StringBuilder conf = new StringBuilder("listeners.tcp.1 = 1\ndefault_user = app\n");
+            listed.forEach(tag -> conf.append("default_user_tags.%s = %s\n".formatted(tag, tags.contains(tag))));
+            mechanisms.forEach(each -> conf.append("auth_mechanisms.%d = %s\n".formatted(each.length(), each)));
+            convert("etc/rabbitmq/rabbitmq.conf", conf.toString());
+            String yaml = result.yaml();
+
+            if (standIn) {
+                ImagePlan plan = RabbitMqImageTranslator.translate(new ImageEnvironment(
+                        Map.of("SLUICEMQ__DATA", directory.resolve("data").toString()), directory));
+                assertThat(plan.defaultUser().tags()).as("%s", conf).isEqualTo(tags);
+                yaml = plan.yaml();
+            } else {
+                assertThat(tree(yaml).at("/users/0/role").asString("")).as("%s", conf)
+                        .isEqualTo(tags.isEmpty() ? "" : tags.getFirst());
+            }
+            assertThat(texts(tree(yaml).at("/listeners/tcp-1/sasl-mechanisms"))).as("%s", conf)
+                    .containsExactlyInAnyOrderElementsOf(mechanisms);
+        }
+    }
+
+    @Test
+    void shouldKeepAUserThatIsReadAndWrittenBackOrImported() throws Exception {
+        request("PUT", "users/dee", Map.of("password", "secret", "tags", "administrator", "loopback_only", true));
+        request("PUT", "groups/staff", Map.of("tags", "management"));
+        for (String path : List.of("users/dee", "groups/staff")) {
+            JsonNode before = request("GET", path, Map.of());
+            request("PUT", path, before);
+            assertThat(request("GET", path, Map.of())).isEqualTo(before);
+        }
+
+        convert("definitions.json", request("GET", "definitions", Map.of()).toString());
+
+        assertThat(tree(result.yaml()).path("users").valueStream()
+                .filter(user -> user.path("name").asString().equals("dee"))).singleElement()
+                .matches(user -> user.path("loopback-only").asBoolean(false));
+        request("DELETE", "users/dee", Map.of());
+        request("DELETE", "groups/staff", Map.of());
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {"auth_mechanisms.1 = EXTERNAL", "auth_backends.1 = ldap", "default_permissions.read = ^$",
+        "ssl_options.crl_check = true", "loopback_users.ann = true"})
+    void shouldReportADroppedRestrictionAsWiderAccess(String line) throws IOException {
+        convert("rabbitmq.conf", line);
+
+        assertThat(result.notes()).extracting(ImportNote::impact).containsExactly(ImportNote.Impact.ACCESS);
+    }
+
+    private static String regexOf(String match) {
+        return match.replace(".#", "\\b#").replace(".", "\\.").replace("*", "\\w+").replace("#", ".*");
     }
 
     @ParameterizedTest
