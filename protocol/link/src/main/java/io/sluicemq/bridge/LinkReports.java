@@ -10,8 +10,6 @@ import io.sluicemq.api.link.LinkQueueSpec;
 import io.sluicemq.api.link.LinkState;
 import io.sluicemq.api.link.LinkStatus;
 import io.sluicemq.api.topology.QueueOperation;
-import io.sluicemq.api.topology.RoutingType;
-import io.sluicemq.api.topology.TopologyOperations;
 import io.sluicemq.base.KeyOrder;
 import java.util.ArrayList;
 import java.util.Collections;
@@ -83,7 +81,7 @@ final class LinkReports {
                 admin.queues(status.virtualHost()).stream()
                         .filter(queue -> !routed.contains(queue.name()))
                         .filter(queue -> entry.federated() == null || entry.federated().includesQueue(queue.spec()))
-                        .filter(queue -> isLinkable(queue)
+                        .filter(queue -> queue.isLinkable() && queue.spec().kind().allows(QueueOperation.TRANSFER)
                                 ? names.includes(queue.name(), queue.spec().address())
                                 : outgoing && collectsTopics(queue, entry))
                         .forEach(queue -> all.add(withoutRoute(status, queue.name(), outgoing)));
@@ -94,12 +92,6 @@ final class LinkReports {
 
     private static boolean collectsTopics(QueueDescriptor queue, LinkEntry entry) {
         return queue.spec().durable() && entry.key().equals(LinkQueueSpec.linkOf(queue.spec()));
-    }
-
-    private static boolean isLinkable(QueueDescriptor queue) {
-        return queue.owner().isEmpty() && queue.spec().kind().allows(QueueOperation.TRANSFER)
-                && !queue.name().startsWith(TopologyOperations.QueueSpec.GENERATED_NAME_PREFIX)
-                && queue.spec().routingType() == RoutingType.ANYCAST;
     }
 
     private static LinkStatus.Destination withoutRoute(LinkStatus status, String queue, boolean outgoing) {

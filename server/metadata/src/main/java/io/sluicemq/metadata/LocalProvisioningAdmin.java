@@ -37,10 +37,9 @@ public record LocalProvisioningAdmin(MetadataService settings) implements Provis
     @Override
     public AppliedPolicies policiesOf(QueueDescriptor queue) {
         List<AddressPolicy> policies = of(queue.virtualHost()).of(queue.spec());
-        boolean owned = !queue.owner().isEmpty() || queue.user() != null;
         return applied(policies, policies.isEmpty()
                 ? Map.of()
-                : report().resolve(queue.virtualHost(), queue.spec()).ignoredPolicyKeys(owned));
+                : report().resolve(queue.virtualHost(), queue.spec()).ignoredPolicyKeys(queue.isLinkable()));
     }
 
     @Override

@@ -31,6 +31,11 @@ public record QueueDescriptor(
                 || (spec.exclusive() && ServiceNames.isEventTopic(spec.address()));
     }
 
+    /** Returns whether a bridge, a federation or a shovel may transfer its messages. */
+    public boolean isLinkable() {
+        return new Ownership(kind, user, null).isLinkable(spec, !owner.isEmpty());
+    }
+
     /** Returns the client ID of a subscription or of a queue's owner, or null. */
     public @Nullable String clientId() {
         List<String> parts = nameParts();

@@ -1,6 +1,7 @@
 package io.sluicemq.api.topology;
 
 import io.sluicemq.api.message.ConnectionIdentity;
+import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -35,6 +36,17 @@ public record Ownership(Kind kind, @Nullable String user, @Nullable ConnectionId
 
     public static Ownership temporary(@Nullable ConnectionIdentity connection) {
         return new Ownership(Kind.TEMPORARY, null, connection);
+    }
+
+    /**
+     * Returns whether a link may transfer the messages of a queue with this ownership. Exclusive, temporary and
+     * subscription queues belong to local clients, and internal ones to the broker.
+     *
+     * @param exclusive whether the queue ends with a connection
+     */
+    public boolean isLinkable(QueueSpec queue, boolean exclusive) {
+        return !exclusive && user == null && kind != Kind.TEMPORARY && kind != Kind.INTERNAL
+                && queue.routingType() == RoutingType.ANYCAST;
     }
 
     public boolean is(Kind other) {

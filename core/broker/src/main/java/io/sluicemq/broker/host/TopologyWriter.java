@@ -584,7 +584,7 @@ public final class TopologyWriter {
         }
         LoopContext context = owned ? session.context() : nextContext(spec);
         Queue queue = newQueue(context, spec, options, host.newQueueId(), durable, owned ? session : null,
-                session.application());
+                ownership, session.application());
         QueueProxy proxy = new QueueProxy(queue, context, user.id(), ownership);
         TopologyRecord record = null;
         if (durable) {
@@ -670,10 +670,11 @@ public final class TopologyWriter {
     }
 
     private Queue newQueue(LoopContext context, QueueSpec spec, QueueOptions options, long id, boolean durable,
-            @Nullable QueueOwner owner, Holder application) {
+            @Nullable QueueOwner owner, Ownership ownership, Holder application) {
         Holder holder = application.address(spec.name());
-        Queue queue = new Queue(
-                new QueueDefinition(spec, options, id, durable, owner, host.newAccount(spec, context.loop()), holder),
+        boolean linkable = ownership.isLinkable(spec, owner != null);
+        Queue queue = new Queue(new QueueDefinition(spec, options, id, durable, owner, linkable,
+                host.newAccount(spec, context.loop()), holder),
                 host.queueHost(context.loop().index()));
         queue.configure(host.settings());
         return queue;
@@ -695,7 +696,7 @@ public final class TopologyWriter {
         QueueOptions options = each.optionsWith(host.filters(), filter);
         host.policyMatcher().add(PolicySubject.of(each.spec()));
         Queue queue = newQueue(context, each.spec(), options, each.id(), each.spec().durable(), null,
-                budget.recoveredHolder(each.declaredBy(), each.application()));
+                each.ownership(), budget.recoveredHolder(each.declaredBy(), each.application()));
         return new QueueProxy(queue, context, each.declaredBy(), each.ownership());
     }
 

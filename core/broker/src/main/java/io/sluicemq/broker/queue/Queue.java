@@ -120,6 +120,11 @@ public final class Queue implements MessageContainer {
         return definition.spec();
     }
 
+    /** Returns whether a bridge, a federation or a shovel may transfer its messages. */
+    public boolean isLinkable() {
+        return definition.linkable();
+    }
+
     public QueueOptions options() {
         return parts.options();
     }
@@ -129,7 +134,7 @@ public final class Queue implements MessageContainer {
         QueueSettings resolved =
                 new QueueSettings(settings, parts.account().virtualHost(), spec(), definition.options());
         parts.setOptions(resolved.options());
-        resolved.ignoredPolicyKeys(owner() != null)
+        resolved.ignoredPolicyKeys(isLinkable())
                 .forEach((key, reason) -> settings.policiesOf(parts.account().virtualHost())
                         .warnOfIgnoredKey(parts.account().virtualHost(), name(), key, reason));
         parts.expiryTimer().setAutoDeleteMillis(resolved.autoDeleteMillis());

@@ -416,6 +416,11 @@ public final class Authorizer {
         }
         BrokerError refusal =
                 end.source() ? authorize(QueueOperation.TRANSFER, queue) : publishTo(DEFAULT_EXCHANGE, queue);
+        if (refusal == null && end.source() && host.table().queue(queue) instanceof QueueProxy source
+                && !source.queue().isLinkable()) {
+            return new BrokerError.NotAllowed(Kind.QUEUE, queue, host.name(),
+                    "a shovel cannot read an exclusive queue, a temporary queue or a subscription; move its messages instead");
+        }
         Map<String, @Nullable Object> arguments = end.arguments();
         return refusal != null || arguments == null || host.table().queue(queue) != null
                 ? refusal

@@ -15,7 +15,6 @@ import io.sluicemq.api.topology.DeadLetterSettings;
 import io.sluicemq.api.topology.Ownership;
 import io.sluicemq.api.topology.QueueKind;
 import io.sluicemq.api.topology.QueueOperation;
-import io.sluicemq.api.topology.RoutingType;
 import io.sluicemq.api.topology.TopologyOperations;
 import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
 import io.sluicemq.base.option.ConfigEntry;
@@ -266,13 +265,13 @@ public final class QueueSettings {
      * Returns the keys of the queue's policies that have no effect on it, each with the reason. It omits the keys that
      * have no effect on any queue, and those that another value overrides.
      *
-     * @param owned whether the queue belongs to a connection or a subscriber
+     * @param linkable whether a federation may transfer the queue's messages
      */
-    public Map<String, String> ignoredPolicyKeys(boolean owned) {
+    public Map<String, String> ignoredPolicyKeys(boolean linkable) {
         Map<String, String> ignored = new TreeMap<>();
         for (AddressPolicy policy : policies) {
             for (String key : policy.source().definition().keySet()) {
-                if (whyIgnored(policy, key, owned) instanceof String reason) {
+                if (whyIgnored(policy, key, linkable) instanceof String reason) {
                     ignored.put(key, reason);
                 }
             }
@@ -280,7 +279,7 @@ public final class QueueSettings {
         return ignored;
     }
 
-    private @Nullable String whyIgnored(AddressPolicy policy, String key, boolean owned) {
+    private @Nullable String whyIgnored(AddressPolicy policy, String key, boolean linkable) {
         CompatibilityEntry.Kind kind = CompatibilityEntry.Kind.POLICY_KEY;
         String argument = CompatibilityTable.argumentOf(key);
         if (CompatibilityTable.named(kind, key).stream()
@@ -289,7 +288,7 @@ public final class QueueSettings {
         } else if (CompatibilityTable.find(kind, key, Target.ofQueueType(queue.type())) == null) {
             return "it does not apply to the queue type " + queue.type();
         } else if (key.startsWith(LinkParameter.UPSTREAM)) {
-            return owned || queue.routingType() != RoutingType.ANYCAST || !queue.kind().allows(QueueOperation.TRANSFER)
+            return !linkable || !queue.kind().allows(QueueOperation.TRANSFER)
                     ? "exclusive queues, temporary queues and subscriptions are not federated"
                     : null;
         } else if (!policy.arguments().containsKey(argument) || sourceOf(argument)

@@ -231,6 +231,20 @@ class LinkParametersTest extends LinkedBrokers {
                          {"name": "plain", "ignored_policy_keys": {}},
                          {"name": "reply", "ignored_policy_keys": {"federation-upstream-set":
                            "exclusive queues, temporary queues and subscriptions are not federated"}}]""");
+        String generated = node.channel.queueDeclare("", false, false, true, null).getQueue();
+        assertThat(call(node, "GET", "queues/%2F/" + generated, "", 200)).contains("are not federated");
+    }
+
+    @Test
+    void shouldRefuseAShovelFromAQueueThatLinksSkip() throws Exception {
+        Node node = start("a", HTTP).declare("to");
+        for (boolean exclusive : List.of(true, false)) {
+            String from = node.channel.queueDeclare(exclusive ? "mine" : "", false, exclusive, true, null).getQueue();
+
+            assertThat(call(node, "PUT", "parameters/shovel/%2F/s", "{'value': {%s, %s}}"
+                    .formatted(end("src", "amqp://", true, from), end("dest", "amqp://", true, "to")), 400))
+                    .contains("a shovel cannot read");
+        }
     }
 
     /** The middle queue of the shovel has no dead-letter address, and its prefetch is below the number of refusals. */

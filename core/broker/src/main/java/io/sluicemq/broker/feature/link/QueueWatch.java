@@ -3,9 +3,7 @@ package io.sluicemq.broker.feature.link;
 import io.sluicemq.api.link.LinkOperations;
 import io.sluicemq.api.link.QueueDemand;
 import io.sluicemq.api.link.QueueWatchSpec;
-import io.sluicemq.api.topology.Ownership;
 import io.sluicemq.api.topology.QueueOperation;
-import io.sluicemq.api.topology.RoutingType;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.broker.eventloop.QueueProxy;
@@ -50,21 +48,11 @@ final class QueueWatch implements LinkOperations.Watch, SessionLinkOperations.Re
     @Override
     public void onQueueAdded(QueueProxy proxy) {
         Queue queue = proxy.queue();
-        boolean watched = isLinkable(proxy) && queue.kind().allows(QueueOperation.TRANSFER)
+        boolean watched = queue.isLinkable() && queue.kind().allows(QueueOperation.TRANSFER)
                 && (spec.names().test(queue.name()) || spec.names().test(queue.spec().address()));
         if (watched) {
             loop.execute(() -> add(proxy));
         }
-    }
-
-    /** Exclusive, temporary and subscription queues belong to local clients, and internal ones to the broker. */
-    static boolean isLinkable(QueueProxy proxy) {
-        Queue queue = proxy.queue();
-        return queue.owner() == null
-                && !proxy.ownership().is(Ownership.Kind.TEMPORARY)
-                && !proxy.ownership().is(Ownership.Kind.INTERNAL)
-                && proxy.ownership().user() == null
-                && queue.spec().routingType() == RoutingType.ANYCAST;
     }
 
     @Override

@@ -179,7 +179,7 @@ final class SessionLinkOperations implements LinkOperations, HostExtension.Sessi
 
     /** The peer names the queue, and a pattern such as {@code #} matches any name. */
     private boolean isPrivate(QueueProxy proxy) {
-        return !QueueWatch.isLinkable(proxy) && !proxy.ownership().is(Ownership.Kind.INTERNAL);
+        return !proxy.queue().isLinkable() && !proxy.ownership().is(Ownership.Kind.INTERNAL);
     }
 
     LongHashSet skipped(LinkedQueue key) {

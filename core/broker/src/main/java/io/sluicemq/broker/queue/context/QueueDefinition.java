@@ -14,8 +14,9 @@ import org.jspecify.annotations.Nullable;
  * @param id the id under which its messages are journaled or paged
  * @param durable whether the queue and its persistent messages survive a restart
  * @param owner the connection that has exclusive use of the queue or whose close deletes it; may be null
+ * @param linkable whether a bridge, a federation or a shovel may transfer its messages
  * @param holder the queue below the user who declared it
  */
 public record QueueDefinition(
         QueueSpec spec, QueueOptions options, long id, boolean durable, @Nullable ConnectionIdentity owner,
-        CapacityAccount account, Holder holder) {}
+        boolean linkable, CapacityAccount account, Holder holder) {}
