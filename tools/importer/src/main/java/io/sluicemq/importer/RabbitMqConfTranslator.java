@@ -22,6 +22,8 @@ final class RabbitMqConfTranslator {
     private static final String LOOPBACK_USERS = "loopback_users";
     private static final String MECHANISMS = "auth_mechanisms";
     static final String NEEDS_MECHANISM = MECHANISMS + " needs PLAIN, AMQPLAIN or EXTERNAL";
+    static final String NEEDS_COMMON_NAME =
+            "the user of a certificate is its common name, so this key must be common_name";
     static final String ALL_INTERFACES = "0.0.0.0";
 
     private static final List<SettingMapping> BROKER = List.of(
@@ -182,8 +184,16 @@ final class RabbitMqConfTranslator {
             listener.put("sasl-mechanisms", withCredentials);
             if (withCredentials.isEmpty()) {
                 listener.disable(NEEDS_MECHANISM);
+            } else if (needsOtherCertificateName(listener, withCredentials)) {
+                listener.disable("ssl_cert_login_from: " + NEEDS_COMMON_NAME);
             }
         }
+    }
+
+    /** By default, RabbitMQ's user is the whole subject, so a certificate with the same common name is another user. */
+    boolean needsOtherCertificateName(OutputNode listener, List<String> mechanisms) {
+        return mechanisms.contains("EXTERNAL") && listener.has("tls")
+                && !file.text("ssl_cert_login_from", "").equals("common_name");
     }
 
     private void loopbackUser(SourceNode node) {

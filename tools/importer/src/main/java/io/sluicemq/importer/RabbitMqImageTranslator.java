@@ -227,10 +227,9 @@ public final class RabbitMqImageTranslator {
         }
         if (mechanisms.isEmpty()) {
             throw listener.origin().unsupported(RabbitMqConfTranslator.NEEDS_MECHANISM);
-        } else if (mechanisms.contains("EXTERNAL") && listener.has("tls")
-                && !conf.text("ssl_cert_login_from", "").equals("common_name")) {
+        } else if (confTranslator.needsOtherCertificateName(listener, mechanisms)) {
             notes.add(new ImportNote(listener.origin().location(), Kind.UNSUPPORTED, "ssl_cert_login_from",
-                    "the user of a certificate is its common name, so this key must be common_name"));
+                    RabbitMqConfTranslator.NEEDS_COMMON_NAME));
         }
         listener.put("sasl-mechanisms", mechanisms);
     }

@@ -68,6 +68,13 @@ final class RolePermissions {
     /** A rule of Artemis for {@code address::queue}. It only restricts, because its queue may have another address here. */
     private record QueueRule(String address, String queue, AccessRule rule) {}
 
+    /**
+     * Queues that the source broker authorizes by their address, whereas SluiceMQ also accepts their names.
+     *
+     * @param exception the pattern that excludes them from a permission
+     */
+    private record AddressQueues(String names, String address, String exception) {}
+
     /** The roles that may create a subscription's queue. Without this entry in a rule, all its readers may. */
     static final String SUBSCRIBE = "subscribe";
 
@@ -78,8 +85,7 @@ final class RolePermissions {
     private final Map<String, Set<String>> rolesByUser = new HashMap<>();
     private final List<AccessRule> rules = new ArrayList<>();
     private final List<QueueRule> queueRules = new ArrayList<>();
-    /** The addresses of the declared queues that have other names. */
-    private final Map<String, String> addressByQueue = new TreeMap<>();
+    private final List<AddressQueues> addressQueues = new ArrayList<>();
     private final List<SourceNode> logins = new ArrayList<>();
     private boolean unrestricted;
     private @Nullable SourceNode unknownRestriction;
@@ -117,11 +123,26 @@ final class RolePermissions {
         queueRules.add(new QueueRule(address, queue, new AccessRule(source, queue, roles, true)));
     }
 
-    /** Records a queue that the source broker authorizes by its address, whereas SluiceMQ also accepts its name. */
+    /** Records a declared queue of an address. An exception for the address excludes all its queues. */
     void queue(String name, String address) {
         if (!name.equals(address)) {
-            addressByQueue.put(name, address);
+            addressQueues.add(new AddressQueues(name, address, address));
         }
+    }
+
+    /**
+     * Records queues that belong to an address only in the source broker.
+     *
+     * @param template their names, with the variable {@code {name}}
+     * @return false if a rule may open them because no pattern describes their names
+     */
+    boolean createdQueues(String template, String address) {
+        if (!template.matches("([^*#{]+\\.)?\\{name}(\\.[^*#{]+)?")) {
+            return rules.isEmpty();
+        }
+        String names = template.replace("{name}", "#");
+        addressQueues.add(new AddressQueues(names, address, names));
+        return true;
     }
 
     /** Records an overriding rule whose pattern cannot be translated. Any wildcard might include its addresses. */
@@ -239,17 +260,13 @@ final class RolePermissions {
                 .filter(Objects::nonNull).filter(names -> ImportedConfig.overlap(names, rule.names()));
     }
 
-    /**
-     * Returns the declared queues whose names the rule matches, although the role may not use their addresses. It omits
-     * those that an exception already excludes by name or by address.
-     */
+    /** Returns the further exceptions for queues whose names the rule matches, but whose addresses the role may not use. */
     private Stream<String> deniedByAddress(AccessRule rule, List<String> exceptions, String permission, String role) {
-        return addressByQueue.entrySet().stream()
-                .filter(queue -> ImportedConfig.covers(rule.names(), queue.getKey())
-                        && !allowsAddress(queue.getValue(), permission, role)
-                        && exceptions.stream().noneMatch(each -> ImportedConfig.covers(each, queue.getKey())
-                                || ImportedConfig.covers(each, queue.getValue())))
-                .map(Map.Entry::getKey);
+        return addressQueues.stream()
+                .filter(queues -> ImportedConfig.overlap(rule.names(), queues.names)
+                        && !allowsAddress(queues.address, permission, role))
+                .map(AddressQueues::exception).distinct()
+                .filter(added -> exceptions.stream().noneMatch(each -> ImportedConfig.covers(each, added)));
     }
 
     private boolean allowsAddress(String address, String permission, String role) {

@@ -249,6 +249,31 @@ class AccessTranslationIT extends ImportFixture {
     }
 
     @ParameterizedTest
+    @ValueSource(strings = {"DLQ.", "dead-"})
+    void shouldCloseTheDeadLetterQueuesOfARestrictedAddressOrReportThem(String prefix) throws IOException {
+        convert("source.xml", """
+                <core><security-setting match="#"><permission type="consume" roles="app"/></security-setting>
+                <security-setting match="DLA"><permission type="consume" roles="other"/></security-setting>
+                <address-setting match="#"><dead-letter-address>DLA</dead-letter-address>
+                <auto-create-dead-letter-resources>true</auto-create-dead-letter-resources>
+                <dead-letter-queue-prefix>%s</dead-letter-queue-prefix></address-setting></core>""".formatted(prefix));
+
+        PermissionGrant grant = PermissionGrant.of(imported("groups", "app"));
+        boolean reported = result.notes().stream().anyMatch(note -> note.impact() == ImportNote.Impact.ACCESS);
+        assertThat(grant.allows(Permission.READ, "orders")).isTrue();
+        assertThat(grant.allows(Permission.READ, prefix + "orders")).isEqualTo(reported)
+                .isEqualTo(!prefix.endsWith("."));
+    }
+
+    @Test
+    void shouldLeaveOutAListenerOnWhichACertificateWouldNameAnotherUser() throws IOException {
+        convert("rabbitmq.conf",
+                "listeners.ssl.1 = 5671\nssl_options.verify = verify_peer\nauth_mechanisms.1 = EXTERNAL");
+
+        assertReported("rabbitmq.conf:1: unsupported: listeners.ssl.1: commented out: ssl_cert_login_from");
+    }
+
+    @ParameterizedTest
     @ValueSource(booleans = {true, false})
     void shouldGiveTheDefaultUserOnlyTheListedTagsAndMechanisms(boolean standIn) throws IOException {
         Files.createDirectories(directory.resolve("etc/rabbitmq"));
