@@ -26,7 +26,8 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * A direct-mapped cache of a session's recent routes; most producers use few keys. A route stays valid while its
- * exchange's routes are unchanged, and its authorization while the permissions are. Owned by the session's loop.
+ * exchange's routes are unchanged, and its authorization while the permissions and the topology are.
+ * Owned by the session's loop.
  */
 @LoopOwned
 final class RouteCache {
@@ -53,6 +54,9 @@ final class RouteCache {
         /** The permissions that allowed this route, or null if unchecked. */
         @Nullable
         VirtualHostPermissions allowedBy;
+        /** The version of the topology in which the route was authorized. */
+        @Nullable
+        Object allowedAt;
 
         boolean matches(RoutingRules current, Message message) {
             return rules == current && routingKey.equals(message.routingKey()) && exchange.equals(message.exchange())
@@ -118,7 +122,7 @@ final class RouteCache {
         VirtualHostPermissions allowedBy = authorizer == null ? null : authorizer.permissions();
         // The permissions for a queue depend on its address, so a change of the topology can revoke them.
         if (authorizer != null
-                && (cached == null || cached.allowedBy != allowedBy || cached.version != table.version())) {
+                && (cached == null || cached.allowedBy != allowedBy || cached.allowedAt != table.version())) {
             if (!authorizer.mayPublish(message, null)) {
                 if (!authorizer.mayPublish(message, table)) {
                     return PublishRefusal.NO_ACCESS;
@@ -127,6 +131,7 @@ final class RouteCache {
             }
             if (cached != null) {
                 cached.allowedBy = allowedBy;
+                cached.allowedAt = table.version();
             }
         }
         if (cached != null && cached.version == table.version() && cached.route.get() instanceof RoutingResult known) {
@@ -183,6 +188,7 @@ final class RouteCache {
             entry.routed = exchange.routed().stripeOf(loop);
             entry.route = cacheable ? new SoftReference<>(route) : NO_ROUTE;
             entry.allowedBy = allowedBy;
+            entry.allowedAt = table.version();
         }
         return route;
     }
