@@ -13,6 +13,7 @@ import java.util.function.Function;
 import java.util.function.Predicate;
 import java.util.function.UnaryOperator;
 import java.util.stream.Collectors;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -100,6 +101,10 @@ public record PermissionGrant(List<ResourceNamePattern> configure, List<Resource
 
     @Override
     public PermissionGrant forQueuesOf(String address) {
+        if (Stream.of(Permission.values())
+                .noneMatch(permission -> anyPattern(permission, each -> each.hasExceptionFor(address)))) {
+            return this;
+        }
         UnaryOperator<List<ResourceNamePattern>> applicable =
                 patterns -> patterns.stream().filter(each -> !each.hasExceptionFor(address)).toList();
         return new PermissionGrant(applicable.apply(configure), applicable.apply(write), applicable.apply(read),

@@ -87,15 +87,19 @@ public final class Authorizer {
         return permissions;
     }
 
-    /** Returns the permissions that apply to a queue's name. An exception for its address also excludes the queue. */
     private VirtualHostPermissions permissionsForQueue(String name) {
-        if (!(host.table().queue(name) instanceof QueueProxy queue) || queue.spec().address().equals(name)) {
+        return host.table().queue(name) instanceof QueueProxy queue ? permissionsFor(queue.spec()) : permissions();
+    }
+
+    /** Returns the permissions that apply to a queue's name. An exception for its address also excludes the queue. */
+    private VirtualHostPermissions permissionsFor(QueueSpec queue) {
+        String address = queue.address();
+        if (address.equals(queue.name())) {
             return permissions();
         }
-        QueueSpec spec = queue.spec();
-        return permissions().forQueuesOf(spec.address().equals(TOPIC_EXCHANGE)
-                ? Objects.toString(spec.arguments().get(QueueSpec.SUBSCRIPTION_KEY), "#")
-                : spec.address());
+        return permissions().forQueuesOf(address.equals(TOPIC_EXCHANGE)
+                ? Objects.toString(queue.arguments().get(QueueSpec.SUBSCRIPTION_KEY), "#")
+                : address);
     }
 
     boolean mayUseVirtualHost() {
@@ -141,7 +145,9 @@ public final class Authorizer {
     }
 
     private boolean isPermitted(QueueOperation operation, String name) {
-        VirtualHostPermissions granted = permissionsForQueue(name);
+        // A history knows a queue only by its name, and an earlier queue of this name may have had any address.
+        VirtualHostPermissions granted =
+                operation == QueueOperation.TRACE ? permissions().forQueuesOf("#") : permissionsForQueue(name);
         return switch (operation) {
             case DECLARE -> true; // the permissions depend on the declaration: see declareQueue
             case INSPECT -> hasAnyPermission(name) || mayRead(name) || ownsSubscription(name);
@@ -229,13 +235,13 @@ public final class Authorizer {
         if (ownsTemporaryQueue(name)) {
             return declareOwnQueue(queue);
         }
-        if (!permissions().allows(Permission.CONFIGURE, name)
+        if (!permissionsFor(queue).allows(Permission.CONFIGURE, name)
                 && !(host.isDeadLetterQueue(queue) && hasAnyPermission(name))) {
             return deny(Permission.CONFIGURE, Kind.QUEUE, name);
         }
         // These arguments let others have the queue's messages.
         return SHARING_ARGUMENTS.stream().anyMatch(each -> queue.arguments().get(each) != null)
-                && !permissions().allows(Permission.READ, name)
+                && !permissionsFor(queue).allows(Permission.READ, name)
                         ? deny(Permission.READ, Kind.QUEUE, name)
                         : declareOwnQueue(queue);
     }
@@ -251,7 +257,7 @@ public final class Authorizer {
         if (topic != null && queue.routingType() == RoutingType.ANYCAST
                 && !(host.table().address(queue.address()) instanceof Address<?> address
                         && address.supports(RoutingType.ANYCAST))
-                && (queue.exclusive() || !permissions().allows(Permission.CONFIGURE, queue.name()))
+                && (queue.exclusive() || !permissionsFor(queue).allows(Permission.CONFIGURE, queue.name()))
                 && configureAddress(queue.address()) instanceof BrokerError refusal) {
             return refusal;
         }
@@ -415,11 +421,11 @@ public final class Authorizer {
                     : publishTo(end.exchange(), end.key().isEmpty() ? null : end.key());
         }
         BrokerError refusal =
-                end.source() ? authorize(QueueOperation.TRANSFER, queue) : publishTo(DEFAULT_EXCHANGE, queue);
+                end.source() ? check(QueueOperation.TRANSFER, queue) : publishTo(DEFAULT_EXCHANGE, queue);
         if (refusal == null && end.source() && host.table().queue(queue) instanceof QueueProxy source
                 && !source.queue().isLinkable()) {
             return new BrokerError.NotAllowed(Kind.QUEUE, queue, host.name(),
-                    "a shovel cannot read an exclusive queue, a temporary queue or a subscription; move its messages instead");
+                    "a shovel cannot read an exclusive queue, a temporary queue or a subscription");
         }
         Map<String, @Nullable Object> arguments = end.arguments();
         return refusal != null || arguments == null || host.table().queue(queue) != null

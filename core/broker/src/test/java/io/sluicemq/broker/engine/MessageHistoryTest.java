@@ -365,6 +365,33 @@ class MessageHistoryTest {
     }
 
     @Test
+    void shouldOpenNoHistoryWithAPatternThatHasExceptions() {
+        start(HISTORY);
+        send("q", "secret");
+        var allButAnAddress = new VirtualHostPermissions() {
+            @Override
+            public boolean allows(Permission permission, String name) {
+                return true;
+            }
+
+            @Override
+            public boolean allowsAllMatching(Permission permission, String bindingKey) {
+                return false;
+            }
+
+            @Override
+            public VirtualHostPermissions forQueuesOf(String address) {
+                return NONE;
+            }
+        };
+        AdminCaller bob =
+                new AdminCaller(UserPrincipal.named("bob", new UserAccess(Map.of("/", allButAnAddress), null)), "test");
+
+        assertThat(settled(admin.trace(bob, "/", query("", ""))).messages()).isEmpty();
+        assertThat(failureOf(replay(bob, "q", query("", ""), "to"))).isInstanceOf(BrokerError.AccessRefused.class);
+    }
+
+    @Test
     void shouldFollowTheSettingsAndNotCountItsStreamsAsQueues() {
         start();
         send("q", "before");

@@ -130,7 +130,7 @@ class QueueOperationMatrixTest {
             api browse for a trace   | ao     | ao     | bo      | o    | o        | o        | o     | o       | -
             api copy from it         | ao     | ao     | o       | o    | o        | o        | o     | o       | -
             take over a link         | ao     | !ao    | -       | -    | -        | -        | -     | -       | -
-            api shovel from it       | ao     | ao     | -       | -    | -        | -        | -     | -       | -
+            api shovel from it       | ao     | !ao    | -       | -    | -        | -        | -     | -       | -
             api replay from it       | ao     | ao     | o       | o    | o        | o        | o     | o       | -
             api delete messages      | ao     | !ao    | bo      | o    | o        | o        | o     | o       | -
             purge                    | ao     | !ao    | b       | -    | -        | -        | -     | -       | -

@@ -14,6 +14,7 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
+import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import org.assertj.core.api.ThrowableAssert.ThrowingCallable;
@@ -146,6 +147,12 @@ class HttpGroupsIT {
                     earlier.basicQos(1);
                 });
         requests.forEach(request -> assertThatThrownBy(request).hasStackTraceContaining("ACCESS_REFUSED"));
+
+        put("permissions/%2F/ann", "{'configure': '', 'write': '', 'read_patterns': ['#']}");
+        assertThatThrownBy(
+                () -> connection.createChannel().queueDeclare("spy", true, false, false,
+                        Map.of("x-topic", "payroll.eu")))
+                .hasStackTraceContaining("configure access to queue 'spy'");
         connection.abort();
     }
 
