@@ -190,6 +190,26 @@ class SubscriptionShareTest {
     }
 
     @ParameterizedTest
+    @CsvSource({"1000, 100", "500, 300"})
+    void shouldNotWaitForPagingOnBehalfOfAReaderThatHasStalled(int stalledMillis, int graceMillis) {
+        start(AddressSettings.NONE);
+        reader.mayBeClosed = true;
+        subscribe(reader, "amq.topic", false, Map.of());
+        reader.consumes("own", 1);
+        for (int i = 0; i < 2; i++) {
+            writer.publishes(TestBroker.message("amq.topic", "news", "m"));
+        }
+        broker.advanceMillis(stalledMillis);
+        fillMemoryWhileTheDiskIsSlow();
+        assertThat(broker.queue("own").needsPageOut()).isTrue();
+
+        broker.advanceMillis(graceMillis - 20);
+        assertThat(exists()).isTrue();
+        broker.advanceMillis(20);
+        assertThat(exists()).isFalse();
+    }
+
+    @ParameterizedTest
     @ValueSource(booleans = {true, false})
     void shouldEndOnlyAReaderWithABacklogWhileOtherQueuesOfItsApplicationFillTheDisk(boolean keepsUp) {
         start(AddressSettings.NONE);
@@ -229,7 +249,7 @@ class SubscriptionShareTest {
 
     /** The reader acknowledges a batch every 500 ms until the queue reaches its share, and then as often as stated. */
     @ParameterizedTest
-    @CsvSource({"150, 3, 1900, true", "150, 0, 1000, false", "2, 4, 200, false"})
+    @CsvSource({"150, 3, 1900, true", "150, 0, 900, false", "2, 4, 200, false"})
     void shouldMeasureTheRateOfAReaderOverItsOwnPeriod(int batch, int laterBatches, int keptMillis, boolean keepsUp) {
         start(AddressSettings.NONE);
         reader.mayBeClosed = true;
@@ -274,6 +294,24 @@ class SubscriptionShareTest {
         }
 
         assertThat(exists()).isEqualTo(receives);
+    }
+
+    @Test
+    void shouldGiveTheWholeGracePeriodToAReaderThatPausesWithinALongFirstBatch() {
+        start(AddressSettings.NONE);
+        reader.mayBeClosed = true;
+        subscribe(reader, "amq.topic", false, Map.of());
+        reader.consumes("own", 0);
+        for (int i = 0; i < 20; i++) {
+            writer.publishes(TestBroker.message("amq.topic", "news", "m"));
+            broker.advanceMillis(100);
+        }
+        fillMemoryWhileTheDiskIsSlow();
+
+        broker.advanceMillis(280);
+        assertThat(exists()).isTrue();
+        broker.advanceMillis(20);
+        assertThat(exists()).isFalse();
     }
 
     @Test

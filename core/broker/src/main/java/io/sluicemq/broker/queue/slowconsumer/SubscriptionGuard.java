@@ -35,7 +35,7 @@ public final class SubscriptionGuard {
     private static final int FINAL_SCORE = 3 * STEP;
     /** A reader is catching up if its current rate would empty the queue within this many checks. */
     private static final int CATCH_UP_CHECKS = 50;
-    /** If paging cannot help, one check ends a subscription whose reader has been stalled for this long. */
+    /** One check ends a subscription whose reader has been stalled for this long. */
     private static final long STALL_NANOS = TimeUnit.SECONDS.toNanos(1);
 
     /** The part of its share at which the warning starts, and below which it ends. */
@@ -56,9 +56,10 @@ public final class SubscriptionGuard {
     private int unackedBefore;
     private boolean checkPending;
 
-    /** When the first message arrived after the queue had removed {@link #removedAtBacklog} messages. */
+    /** When the first message arrived after the latest removal or delivery, and the queue's counts at that time. */
     private long backlogSinceNanos;
     private long removedAtBacklog = -1;
+    private int unackedAtBacklog;
     private boolean ending;
     private boolean warned;
 
@@ -117,13 +118,11 @@ public final class SubscriptionGuard {
         boolean disk = container.disk().holdsBacklog() && container.disk().blocks(container.disk().storesPersistent());
         if (container.isFrozen() || !(disk || isAtMemoryShare())) {
             score = Math.max(0, score - STEP);
+        } else if (hasStalled()) {
+            score = FINAL_SCORE;
         } else {
             boolean pagesOut = container.needsPageOut() || queue.hasExcessUnacked();
-            if (!disk && pagesOut) {
-                score += isCatchingUp() ? 1 : STEP;
-            } else {
-                score += hasStalled() ? FINAL_SCORE : STEP;
-            }
+            score += !disk && pagesOut && isCatchingUp() ? 1 : STEP;
         }
         if (score >= FINAL_SCORE) {
             score = 0;
@@ -135,9 +134,12 @@ public final class SubscriptionGuard {
 
     private boolean hasStalled() {
         long now = queue.loop().nanoTime();
-        return removedAtBacklog == queue.rates().removed() && now - backlogSinceNanos >= STALL_NANOS
-                && queue.unacked().size() <= unackedBefore
+        return !hasReaderAdvanced() && now - backlogSinceNanos >= STALL_NANOS
                 && batches.hasStalledFor(STALL_NANOS, now);
+    }
+
+    private boolean hasReaderAdvanced() {
+        return removedAtBacklog != queue.rates().removed() || unackedAtBacklog != queue.unacked().size();
     }
 
     private boolean isCatchingUp() {
@@ -154,8 +156,9 @@ public final class SubscriptionGuard {
 
     /** Called for each message that the queue stores. */
     public void onEnqueued() {
-        if (terms.endsAtShare() && removedAtBacklog != queue.rates().removed()) {
+        if (terms.endsAtShare() && hasReaderAdvanced()) {
             removedAtBacklog = queue.rates().removed();
+            unackedAtBacklog = queue.unacked().size();
             backlogSinceNanos = queue.loop().nanoTime();
         }
         sampleRemovals();
