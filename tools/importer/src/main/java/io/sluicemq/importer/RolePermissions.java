@@ -123,10 +123,13 @@ final class RolePermissions {
         queueRules.add(new QueueRule(address, queue, new AccessRule(source, queue, roles, true)));
     }
 
-    /** Records a declared queue of an address. An exception for the address excludes all its queues. */
+    /**
+     * Records a declared queue of an address. An exception for the address excludes all its queues, but one for a wildcard
+     * address would also exclude the other addresses that it matches.
+     */
     void queue(String name, String address) {
         if (!name.equals(address)) {
-            addressQueues.add(new AddressQueues(name, address, address));
+            addressQueues.add(new AddressQueues(name, address, hasWildcard(address) ? name : address));
         }
     }
 
@@ -186,6 +189,10 @@ final class RolePermissions {
             }
             config.root.at("users").append(name, user);
         });
+    }
+
+    private static boolean hasWildcard(String pattern) {
+        return pattern.matches(".*[*#].*");
     }
 
     private static String group(String role) {
@@ -262,11 +269,16 @@ final class RolePermissions {
 
     /** Returns the further exceptions for queues whose names the rule matches, but whose addresses the role may not use. */
     private Stream<String> deniedByAddress(AccessRule rule, List<String> exceptions, String permission, String role) {
-        return addressQueues.stream()
+        List<String> denied = addressQueues.stream()
                 .filter(queues -> ImportedConfig.overlap(rule.names(), queues.names)
                         && !allowsAddress(queues.address, permission, role))
                 .map(AddressQueues::exception).distinct()
-                .filter(added -> exceptions.stream().noneMatch(each -> ImportedConfig.covers(each, added)));
+                .filter(added -> exceptions.stream().noneMatch(each -> ImportedConfig.covers(each, added))).toList();
+        denied.stream().filter(RolePermissions::hasWildcard)
+                .forEach(names -> rule.source.approximated("role " + role + " does not get " + permission
+                        + " permission for any queue that matches " + names
+                        + ", because some belong to an address that it may not use"));
+        return denied.stream();
     }
 
     private boolean allowsAddress(String address, String permission, String role) {
@@ -290,7 +302,7 @@ final class RolePermissions {
             return false;
         }
         String refusal = "role " + role + " does not get " + permission + " permission, because it would include ";
-        if (unknownRestriction != null && rule.names().matches(".*[*#].*")) {
+        if (unknownRestriction != null && hasWildcard(rule.names())) {
             rule.source.note(Kind.UNSUPPORTED,
                     refusal + "the addresses of the rule on line " + unknownRestriction.location().line());
             return false;

@@ -266,6 +266,32 @@ class AccessTranslationIT extends ImportFixture {
     }
 
     @Test
+    void shouldReportThatOneRestrictedAddressClosesAllDeadLetterQueuesWithItsPrefix() throws IOException {
+        convert("source.xml",
+                """
+                <core><security-setting match="#"><permission type="consume" roles="app"/></security-setting>
+                <security-setting match="DLA"><permission type="consume" roles="other"/></security-setting>
+                <address-setting match="payroll.#"><dead-letter-address>DLA</dead-letter-address>
+                <auto-create-dead-letter-resources>true</auto-create-dead-letter-resources></address-setting></core>""");
+
+        assertThat(PermissionGrant.of(imported("groups", "app")).allows(Permission.READ, "DLQ.orders")).isFalse();
+        assertThat(report()).anyMatch(line -> line
+                .contains("role app does not get read permission for any queue that matches DLQ.#"));
+    }
+
+    @Test
+    void shouldCloseOnlyTheDeclaredQueueOfAWildcardAddress() throws IOException {
+        convert("source.xml", """
+                <core><security-setting match="news.eu.#"><permission type="consume" roles="app"/></security-setting>
+                <addresses><address name="news.#"><multicast><queue name="news.eu.audit"/></multicast></address>
+                </addresses></core>""");
+
+        PermissionGrant grant = PermissionGrant.of(imported("groups", "app"));
+        assertThat(grant.forQueuesOf("news.#").allows(Permission.READ, "news.eu.audit")).isFalse();
+        assertThat(grant.allows(Permission.READ, "news.eu.sport")).isTrue();
+    }
+
+    @Test
     void shouldLeaveOutAListenerOnWhichACertificateWouldNameAnotherUser() throws IOException {
         convert("rabbitmq.conf",
                 "listeners.ssl.1 = 5671\nssl_options.verify = verify_peer\nauth_mechanisms.1 = EXTERNAL");
