@@ -118,6 +118,7 @@
     <nimbus-jose.version>10.10</nimbus-jose.version>
     <selenium.version>4.53.0</selenium.version>
     <unboundid.version>7.0.6</unboundid.version>
+    <artemis.version>2.57.0</artemis.version>
     <dagre.version>0.8.4</dagre.version>
     <preact.version>10.28.0</preact.version>
     <uplot.version>1.6.30</uplot.version>

@@ -26,7 +26,6 @@
   <properties>
     <skipTests>${skip.system}</skipTests>
     <activemq.version>6.3.3</activemq.version>
-    <artemis.version>2.57.0</artemis.version>
     <activemq5.version>5.19.9</activemq5.version>
     <hornetq.version>2.4.7.Final</hornetq.version>
   </properties>

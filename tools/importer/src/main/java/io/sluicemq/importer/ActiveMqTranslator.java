@@ -5,6 +5,7 @@ import static io.sluicemq.importer.ImportedConfig.TOPICS;
 
 import io.sluicemq.base.WildcardPattern;
 import io.sluicemq.importer.ImportNote.Kind;
+import io.sluicemq.importer.RolePermissions.AccessRule;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
@@ -292,7 +293,7 @@ final class ActiveMqTranslator {
             if (patterns.stream().allMatch(pattern -> pattern.startsWith(TOPICS + "ActiveMQ.Advisory."))) {
                 entry.skip(Kind.NOT_NEEDED, "advisory topics need no permission; their subscribers need a 'role'");
             } else {
-                patterns.forEach(each -> config.access.rule(new RolePermissions.AccessRule(entry, each, roles, false)));
+                patterns.forEach(each -> config.access.rule(new AccessRule(entry, each, roles, AccessRule.ADDITIVE)));
             }
         });
         each("simpleAuthenticationPlugin", plugin -> {

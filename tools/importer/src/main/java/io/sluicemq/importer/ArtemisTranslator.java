@@ -3,7 +3,9 @@ package io.sluicemq.importer;
 import static io.sluicemq.importer.ImportedConfig.withoutPrefix;
 
 import io.sluicemq.api.auth.ListenerProtocol;
+import io.sluicemq.base.WildcardPattern;
 import io.sluicemq.importer.ImportNote.Kind;
+import io.sluicemq.importer.RolePermissions.AccessRule;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.HashSet;
@@ -59,6 +61,9 @@ final class ArtemisTranslator {
 
     private static final Pattern CORE_IDENTIFIER =
             Pattern.compile("\\b(AMQ|HQ)(Priority|Expiration|Durable|Timestamp|Size|UserID)\\b");
+
+    private static final Pattern PARTIAL_PREFIX = Pattern.compile("(jms\\.[*#]|[*#]\\.(queue|topic))\\..*");
+    private static final Pattern REGEX_OPERATOR = Pattern.compile("[+?|^()\\[\\]{}\\\\]");
 
     private final ImportedConfig config;
     private final List<SourceNode> scopes = new ArrayList<>();
@@ -171,7 +176,7 @@ final class ArtemisTranslator {
 
     /** Returns whether a pattern names a part of a prefix, or matches only one form of a declared address. */
     private boolean dependsOnPrefix(String pattern) {
-        return pattern.matches("(jms\\.[*#]|[*#]\\.(queue|topic))\\..*") || literalAddresses.stream()
+        return PARTIAL_PREFIX.matcher(pattern).matches() || literalAddresses.stream()
                 .anyMatch(name -> ImportedConfig.covers(pattern, name)
                         != ImportedConfig.covers(pattern, withoutPrefix(name)));
     }
@@ -191,8 +196,12 @@ final class ArtemisTranslator {
         return patterns(match, match.text());
     }
 
+    private List<String> words(String match) {
+        return List.of(match.split(Pattern.quote(delimiter), -1));
+    }
+
     private List<String> patterns(SourceNode match, String text) {
-        List<String> words = List.of(text.split(Pattern.quote(delimiter), -1));
+        List<String> words = words(text);
         if (!delimiter.equals(".") && words.size() > 1) {
             if (words.contains(anyWords) || words.contains(singleWord)) {
                 throw match.unsupported("wildcards match only words that are separated by dots");
@@ -368,6 +377,23 @@ final class ArtemisTranslator {
         }
     }
 
+    private Stream<String> literalWords(SourceNode match) {
+        return words(match.text()).stream().filter(word -> !word.equals(anyWords) && !word.equals(singleWord));
+    }
+
+    private void addressRule(SourceNode setting, SourceNode match, Map<String, Set<String>> roles) {
+        List<String> patterns = patterns(match);
+        if (WildcardPattern.hasWildcardCharacter(patterns.getFirst())
+                && literalWords(match).anyMatch(REGEX_OPERATOR.asPredicate())) {
+            throw match.unsupported("the source broker reads a part of this pattern as a regular expression");
+        } else if (version2Core().isEmpty() && PARTIAL_PREFIX.matcher(patterns.getFirst()).matches()) {
+            throw match.unsupported(
+                    "a wildcard stands for a part of a prefix; write one rule for jms.queue. and one for jms.topic.");
+        }
+        int rank = words(match.text()).contains(anyWords) ? match.text().length() : AccessRule.FIXED_WORDS;
+        patterns.forEach(pattern -> config.access.rule(new AccessRule(setting, pattern, roles, rank)));
+    }
+
     private void securitySetting(SourceNode setting) {
         Map<String, Set<String>> roles = new HashMap<>();
         try {
@@ -382,9 +408,12 @@ final class ArtemisTranslator {
                         + " to its roles; a role that may not consume from the queue cannot read its address either");
             } else if (hasLiteralPrefix(setting, match)) {
                 return;
+            } else if (literalWords(match).anyMatch(WildcardPattern::hasWildcardCharacter)) {
+                setting.skip(Kind.UNSUPPORTED, ImportNote.WIDER_ACCESS
+                        + "one of its words is a wildcard only in SluiceMQ, so the source broker applies the rule only to names with that word");
+                return;
             } else {
-                patterns(match).forEach(
-                        pattern -> config.access.rule(new RolePermissions.AccessRule(setting, pattern, roles, true)));
+                addressRule(setting, match, roles);
             }
         } catch (RejectedSettingException e) {
             config.access.unknownRestriction(setting);

@@ -2,8 +2,10 @@ package io.sluicemq.importer;
 
 import static io.sluicemq.api.users.PermissionPatterns.QUEUES;
 import static io.sluicemq.api.users.PermissionPatterns.TOPICS;
+import static io.sluicemq.base.WildcardPattern.hasWildcardCharacter;
 
 import io.sluicemq.api.users.PermissionPatterns;
+import io.sluicemq.base.WildcardPattern;
 import io.sluicemq.importer.ImportNote.Kind;
 import java.util.ArrayList;
 import java.util.Collection;
@@ -17,6 +19,7 @@ import java.util.Objects;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.TreeSet;
+import java.util.function.Predicate;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
@@ -32,9 +35,16 @@ final class RolePermissions {
      *
      * @param pattern may have the prefix {@link ImportedConfig#QUEUES} or {@link ImportedConfig#TOPICS}
      * @param roles by permission: configure, write or read
-     * @param overrides whether the rule replaces less specific ones, as in Artemis, or adds to them, as in ActiveMQ
+     * @param rank {@link #ADDITIVE}, {@link #FIXED_WORDS}, or the length of a match that accepts any number of words. A rule
+     *     replaces those of a lower rank, so {@code *.secret} replaces {@code orders.#}.
      */
-    record AccessRule(SourceNode source, String pattern, Map<String, Set<String>> roles, boolean overrides) {
+    record AccessRule(SourceNode source, String pattern, Map<String, Set<String>> roles, int rank) {
+
+        /** The rank of a rule of ActiveMQ, which adds to the others. */
+        static final int ADDITIVE = -1;
+
+        /** The rank of a rule of Artemis for a fixed number of words. Among these, the leftmost literal word decides. */
+        static final int FIXED_WORDS = Integer.MAX_VALUE;
 
         String names() {
             return ImportedConfig.withoutPrefix(pattern);
@@ -48,10 +58,18 @@ final class RolePermissions {
             return !hasKind() || pattern.startsWith(ImportedConfig.QUEUES) == kind.equals(QUEUES);
         }
 
-        boolean replaces(AccessRule wider) {
-            int order = ImportedConfig.bySpecificity(names(), wider.names());
-            return overrides && (order < 0 || (order == 0 && (hasKind() || !wider.hasKind())))
-                    && ImportedConfig.overlap(names(), wider.names());
+        /**
+         * Two rules with equally long matches replace each other, because Artemis does not define their order. If only one has a
+         * prefix, they apply to different addresses in the source broker, so their ranks do not count.
+         */
+        boolean replaces(AccessRule other) {
+            if (rank == ADDITIVE || !ImportedConfig.overlap(names(), other.names())) {
+                return false;
+            } else if (hasKind() == other.hasKind() && Math.min(rank, other.rank) != FIXED_WORDS) {
+                return rank >= other.rank;
+            }
+            int order = ImportedConfig.bySpecificity(names(), other.names());
+            return order < 0 || (order == 0 && (hasKind() || !other.hasKind()));
         }
 
         /** Reading a topic includes subscribing to it, for which Artemis requires a further permission. */
@@ -120,7 +138,7 @@ final class RolePermissions {
     /** Records a rule for the queues of an address. Both arguments after {@code source} are patterns. */
     void queueRule(SourceNode source, String address, String queue, Map<String, Set<String>> roles) {
         logins.add(source);
-        queueRules.add(new QueueRule(address, queue, new AccessRule(source, queue, roles, true)));
+        queueRules.add(new QueueRule(address, queue, new AccessRule(source, queue, roles, AccessRule.FIXED_WORDS)));
     }
 
     /**
@@ -129,7 +147,7 @@ final class RolePermissions {
      */
     void queue(String name, String address) {
         if (!name.equals(address)) {
-            addressQueues.add(new AddressQueues(name, address, hasWildcard(address) ? name : address));
+            addressQueues.add(new AddressQueues(name, address, hasWildcardCharacter(address) ? name : address));
         }
     }
 
@@ -191,10 +209,6 @@ final class RolePermissions {
         });
     }
 
-    private static boolean hasWildcard(String pattern) {
-        return pattern.matches(".*[*#].*");
-    }
-
     private static String group(String role) {
         return role.equals(EVERYONE) ? "everyone" : role;
     }
@@ -239,11 +253,14 @@ final class RolePermissions {
                             + " to allow that, grant read for " + TOPICS + rule.names());
             return Stream.empty();
         }
-        Stream<String> overridden = rules.stream()
-                .filter(other -> other.covers(kind) && other.replaces(rule) && !other.allows(kind, permission, role))
-                .map(AccessRule::names);
+        List<AccessRule> denying =
+                replacing(rule).filter(other -> other.covers(kind) && !other.allows(kind, permission, role)).toList();
+        denying.stream().filter(rule::replaces).forEach(other -> rule.source.approximated(
+                "neither this rule nor the one on line " + other.source.location().line()
+                        + " takes precedence, so role " + role + " gets only what both allow where both match"));
         List<String> exceptions =
-                Stream.concat(overridden, deniedByQueueRules(rule, kind, permission, role)).distinct().toList();
+                Stream.concat(denying.stream().map(AccessRule::names), deniedByQueueRules(rule, kind, permission, role))
+                        .distinct().toList();
         if (kind.equals(QUEUES)) {
             exceptions =
                     Stream.concat(exceptions.stream(), deniedByAddress(rule, exceptions, permission, role)).toList();
@@ -274,7 +291,7 @@ final class RolePermissions {
                         && !allowsAddress(queues.address, permission, role))
                 .map(AddressQueues::exception).distinct()
                 .filter(added -> exceptions.stream().noneMatch(each -> ImportedConfig.covers(each, added))).toList();
-        denied.stream().filter(RolePermissions::hasWildcard)
+        denied.stream().filter(WildcardPattern::hasWildcardCharacter)
                 .forEach(names -> rule.source.approximated("role " + role + " does not get " + permission
                         + " permission for any queue that matches " + names
                         + ", because some belong to an address that it may not use"));
@@ -282,10 +299,14 @@ final class RolePermissions {
     }
 
     private boolean allowsAddress(String address, String permission, String role) {
-        List<AccessRule> matching =
-                rules.stream().filter(rule -> ImportedConfig.covers(rule.names(), address)).toList();
-        return matching.stream().anyMatch(rule -> rule.allows(permission, Set.of(role)) && matching.stream()
-                .noneMatch(other -> other.replaces(rule) && !other.allows(permission, Set.of(role))));
+        Predicate<AccessRule> matches = rule -> ImportedConfig.covers(rule.names(), address);
+        Predicate<AccessRule> allows = rule -> rule.allows(permission, Set.of(role));
+        return rules.stream().filter(matches.and(allows))
+                .anyMatch(rule -> replacing(rule).filter(matches).allMatch(allows));
+    }
+
+    private Stream<AccessRule> replacing(AccessRule rule) {
+        return rules.stream().filter(other -> other.replaces(rule));
     }
 
     /** Replaces {@code queues:a} and {@code topics:a} with {@code a}. */
@@ -302,7 +323,7 @@ final class RolePermissions {
             return false;
         }
         String refusal = "role " + role + " does not get " + permission + " permission, because it would include ";
-        if (unknownRestriction != null && hasWildcard(rule.names())) {
+        if (unknownRestriction != null && hasWildcardCharacter(rule.names())) {
             rule.source.note(Kind.UNSUPPORTED,
                     refusal + "the addresses of the rule on line " + unknownRestriction.location().line());
             return false;

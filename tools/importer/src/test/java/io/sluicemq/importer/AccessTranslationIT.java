@@ -31,12 +31,15 @@ import java.util.TreeSet;
 import java.util.function.BiPredicate;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
+import org.apache.activemq.artemis.core.config.WildcardConfiguration;
+import org.apache.activemq.artemis.core.settings.impl.HierarchicalObjectRepository;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.EnumSource;
 import org.junit.jupiter.params.provider.ValueSource;
 import org.snakeyaml.engine.v2.api.Load;
@@ -207,6 +210,70 @@ class AccessTranslationIT extends ImportFixture {
         }
     }
 
+    /** Artemis's own repository of rules decides. The import may grant less only where their order is undefined. */
+    @ParameterizedTest
+    @ValueSource(chars = {'#', '>'})
+    void shouldApplyTheRuleThatArtemisApplies(char anyWords) throws IOException {
+        WildcardConfiguration syntax = new WildcardConfiguration().setAnyWords(anyWords);
+        List<String> words = List.of("a", "a", "bbb", "bbb", "*", "*", "#", ">");
+        List<String> names = List.of("a", "bbb", "c");
+        for (int length = 2; length <= 4; length++) {
+            names = names.stream().flatMap(name -> Stream.of("", ".a", ".bbb", ".c").map(name::concat)).distinct()
+                    .toList();
+        }
+        for (int round = 0; round < 8 * ROUNDS; round++) {
+            HierarchicalObjectRepository<String> artemis = new HierarchicalObjectRepository<>(syntax);
+            StringBuilder xml = new StringBuilder();
+            for (String match : Stream
+                    .generate(() -> String.join(".",
+                            Stream.generate(() -> pick(words)).limit(random.nextInt(1, 4)).toList()))
+                    .filter(each -> !each.contains(anyWords + ".")) // Artemis accepts it only as the last word
+                    .distinct().limit(random.nextInt(2, 6)).toList()) {
+                String role = pick(List.of("app", "other"));
+                artemis.addMatch(match, role);
+                xml.append("<security-setting match='%s'><permission type='send' roles='%s'/></security-setting>%n"
+                        .formatted(match, role));
+            }
+
+            convert("source.xml", "<core><wildcard-addresses><any-words>%s</any-words></wildcard-addresses>%s</core>"
+                    .formatted(anyWords, xml));
+
+            List<String> expected = names.stream().filter(name -> "app".equals(artemis.getMatch(name))).toList();
+            List<String> granted =
+                    names.stream().filter(PermissionGrant.of(imported("groups", "app"))::allowsSendingTo).toList();
+            assertThat(granted).as("%s%s", xml, result.yaml()).isSubsetOf(expected);
+            if (report().stream().noneMatch(line -> line.contains("takes precedence"))) {
+                assertThat(granted).as("%s%s", xml, result.yaml()).isEqualTo(expected);
+            }
+        }
+    }
+
+    @ParameterizedTest
+    @CsvSource(delimiter = '|', textBlock = """
+            orders.#    | *.secret        | orders.secret |
+            a.#         | *.eu.#          | a.eu.1        |
+            jms.queue.# | orders.#        | orders.1      |
+            news.>      | news.eu.#       | news.eu.1     |
+            news.>      | other           | news.eu       | one of its words is a wildcard only in SluiceMQ
+            orders.#    | *.eu.*.#        | orders.eu.1   | neither this rule nor the one on line 2 takes precedence
+            '#'         | (a).*           | a.b           | reads a part of this pattern as a regular expression
+            '#'         | jms.*.payroll.# | payroll.eu    | a wildcard stands for a part of a prefix
+            """)
+    void shouldNotGrantAnAddressThatTheSourceMayDeny(String own, String other, String name, String reported)
+            throws IOException {
+        convert("source.xml", """
+                <security-settings><security-setting match="%s"><permission type="send" roles="app"/></security-setting>
+                <security-setting match="%s"><permission type="send" roles="other"/></security-setting></security-settings>
+                """.formatted(own, other));
+
+        assertThat(PermissionGrant.of(imported("groups", "app")).allowsSendingTo(name)).isFalse();
+        if (reported == null) {
+            assertThat(PermissionGrant.of(imported("groups", "other")).allowsSendingTo(name)).isTrue();
+        } else {
+            assertThat(report()).anyMatch(line -> line.contains(reported));
+        }
+    }
+
     /** Artemis authorizes a queue by the rule for {@code address::queue}, or else by its address, but never by its name. */
     @Test
     void shouldOpenAQueueOfAnAddressOnlyToTheRolesThatArtemisAllows() throws IOException {
@@ -279,15 +346,17 @@ class AccessTranslationIT extends ImportFixture {
                 .contains("role app does not get read permission for any queue that matches DLQ.#"));
     }
 
-    @Test
-    void shouldCloseOnlyTheDeclaredQueueOfAWildcardAddress() throws IOException {
+    @ParameterizedTest
+    @ValueSource(strings = {"#", ">"})
+    void shouldCloseOnlyTheDeclaredQueueOfAWildcardAddress(String anyWords) throws IOException {
         convert("source.xml", """
-                <core><security-setting match="news.eu.#"><permission type="consume" roles="app"/></security-setting>
-                <addresses><address name="news.#"><multicast><queue name="news.eu.audit"/></multicast></address>
-                </addresses></core>""");
+                <core><wildcard-addresses><any-words>%s</any-words></wildcard-addresses>
+                <security-setting match="news.eu.%<s"><permission type="consume" roles="app"/></security-setting>
+                <addresses><address name="news.%<s"><multicast><queue name="news.eu.audit"/></multicast></address>
+                </addresses></core>""".formatted(anyWords));
 
         PermissionGrant grant = PermissionGrant.of(imported("groups", "app"));
-        assertThat(grant.forQueuesOf("news.#").allows(Permission.READ, "news.eu.audit")).isFalse();
+        assertThat(grant.forQueuesOf("news." + anyWords).allows(Permission.READ, "news.eu.audit")).isFalse();
         assertThat(grant.allows(Permission.READ, "news.eu.sport")).isTrue();
     }
 
