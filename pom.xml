@@ -119,6 +119,7 @@
     <selenium.version>4.53.0</selenium.version>
     <unboundid.version>7.0.6</unboundid.version>
     <artemis.version>2.57.0</artemis.version>
+    <hornetq.version>2.4.7.Final</hornetq.version>
     <dagre.version>0.8.4</dagre.version>
     <preact.version>10.28.0</preact.version>
     <uplot.version>1.6.30</uplot.version>

@@ -27,7 +27,6 @@
     <skipTests>${skip.system}</skipTests>
     <activemq.version>6.3.3</activemq.version>
     <activemq5.version>5.19.9</activemq5.version>
-    <hornetq.version>2.4.7.Final</hornetq.version>
   </properties>
 
   <build>

@@ -26,7 +26,7 @@
       <artifactId>sluicemq-testkit</artifactId>
       <scope>test</scope>
     </dependency>
-    <!-- Tests ask Artemis which rule applies to an address. That needs only these two of its libraries. -->
+    <!-- Tests ask Artemis and HornetQ which rule applies to an address. That needs only these libraries. -->
     <dependency>
       <groupId>org.apache.artemis</groupId>
       <artifactId>artemis-server</artifactId>
@@ -43,6 +43,18 @@
       <groupId>org.apache.artemis</groupId>
       <artifactId>artemis-commons</artifactId>
       <version>${artemis.version}</version>
+      <scope>test</scope>
+      <exclusions>
+        <exclusion>
+          <groupId>*</groupId>
+          <artifactId>*</artifactId>
+        </exclusion>
+      </exclusions>
+    </dependency>
+    <dependency>
+      <groupId>org.hornetq</groupId>
+      <artifactId>hornetq-server</artifactId>
+      <version>${hornetq.version}</version>
       <scope>test</scope>
       <exclusions>
         <exclusion>

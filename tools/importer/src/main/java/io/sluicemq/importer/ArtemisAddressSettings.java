@@ -139,7 +139,7 @@ final class ArtemisAddressSettings {
                 // A queue with the name of its source would receive its own dead letters.
                 queue = template.equals("{name}") || template.startsWith("amq.") ? defaultPrefix + template : template;
                 address.approximated("consumers must name the queue " + queue + " without this address");
-                if (!config.access.createdQueues(queue.toString(), ImportedConfig.withoutPrefix(address.text()))) {
+                if (!config.access.createdQueues(queue.toString(), address.text())) {
                     address.approximated(ImportNote.WIDER_ACCESS + "the permissions for the names " + queue
                             + " apply, not those for this address");
                 }

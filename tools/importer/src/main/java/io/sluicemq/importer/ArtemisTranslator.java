@@ -62,7 +62,6 @@ final class ArtemisTranslator {
     private static final Pattern CORE_IDENTIFIER =
             Pattern.compile("\\b(AMQ|HQ)(Priority|Expiration|Durable|Timestamp|Size|UserID)\\b");
 
-    private static final Pattern PARTIAL_PREFIX = Pattern.compile("(jms\\.[*#]|[*#]\\.(queue|topic))\\..*");
     private static final Pattern REGEX_OPERATOR = Pattern.compile("[+?|^()\\[\\]{}\\\\]");
 
     private final ImportedConfig config;
@@ -140,6 +139,12 @@ final class ArtemisTranslator {
         return scopes.stream().filter(scope -> !version1 && scope.name().equals("core")).findFirst();
     }
 
+    /** An excerpt without the root element does not count, because it may come from Artemis. */
+    private boolean isHornetQ() {
+        return scopes.stream().anyMatch(scope -> scope.name().matches("configuration|hornetq-server"))
+                && scopes.stream().noneMatch(scope -> scope.name().equals("core"));
+    }
+
     /** An excerpt does not tell whether the rest of its file changes Artemis's default. */
     private void defaultRoutingType() {
         version2Core().filter(core -> core.has("acceptors") || core.parent().name().equals("configuration"))
@@ -176,9 +181,20 @@ final class ArtemisTranslator {
 
     /** Returns whether a pattern names a part of a prefix, or matches only one form of a declared address. */
     private boolean dependsOnPrefix(String pattern) {
-        return PARTIAL_PREFIX.matcher(pattern).matches() || literalAddresses.stream()
+        return hasPartialPrefix(pattern) || literalAddresses.stream()
                 .anyMatch(name -> ImportedConfig.covers(pattern, name)
                         != ImportedConfig.covers(pattern, withoutPrefix(name)));
+    }
+
+    /** Returns whether a wildcard stands for a part of a prefix, as in {@code *.*.secret}. */
+    private static boolean hasPartialPrefix(String pattern) {
+        return lacksPrefix(pattern) && Stream.of(ImportedConfig.QUEUES, ImportedConfig.TOPICS)
+                .anyMatch(prefix -> ImportedConfig.overlap(pattern, prefix + "*.#"));
+    }
+
+    /** The pattern {@code #} needs no prefix, because it matches every name with and without one. */
+    private static boolean lacksPrefix(String pattern) {
+        return !pattern.equals("#") && withoutPrefix(pattern).equals(pattern);
     }
 
     /** Skips a setting for the management address, which the default broker.xml has. */
@@ -202,7 +218,9 @@ final class ArtemisTranslator {
 
     private List<String> patterns(SourceNode match, String text) {
         List<String> words = words(text);
-        if (!delimiter.equals(".") && words.size() > 1) {
+        if (literalWords(text).anyMatch(word -> word.contains(anyWords) || word.contains(singleWord))) {
+            throw match.unsupported("a wildcard must be a whole word");
+        } else if (!delimiter.equals(".") && !text.equals(anyWords)) {
             if (words.contains(anyWords) || words.contains(singleWord)) {
                 throw match.unsupported("wildcards match only words that are separated by dots");
             }
@@ -275,10 +293,11 @@ final class ArtemisTranslator {
 
     private void address(SourceNode address) {
         String name = withoutPrefix(address.get("name").resourceName());
-        literalAddresses.add(address.get("name").text());
+        String literal = address.get("name").text();
+        literalAddresses.add(literal);
         boolean onlyQueue = address.all("anycast/queue").size() == 1;
-        address.each("anycast/queue", queue -> queue(queue, name, "anycast", onlyQueue));
-        address.each("multicast/queue", queue -> queue(queue, name, "multicast", false));
+        address.each("anycast/queue", queue -> queue(queue, literal, "anycast", onlyQueue));
+        address.each("multicast/queue", queue -> queue(queue, literal, "multicast", false));
         // The queues imply their routing types, and an address without any is multicast.
         boolean anycast = address.has("anycast");
         boolean multicast = address.has("multicast");
@@ -333,13 +352,14 @@ final class ArtemisTranslator {
     /** A JMS queue, or a core queue that names its address. */
     private void standaloneQueue(SourceNode queue) {
         String name = withoutPrefix(queue.get("name").text());
-        String address = withoutPrefix(queue.find("address").map(SourceNode::resourceName).orElse(name));
+        String address = queue.find("address").map(SourceNode::resourceName).orElse(queue.get("name").text());
         config.clients.destination(queue, "queue", name);
-        literalAddresses.add(queue.text("address", queue.get("name").text()));
-        queue(queue, address, address.equals(name) ? "anycast" : "multicast", true);
+        literalAddresses.add(address);
+        queue(queue, address, withoutPrefix(address).equals(name) ? "anycast" : "multicast", true);
     }
 
-    private void queue(SourceNode source, String address, String routingType, boolean onlyQueue) {
+    private void queue(SourceNode source, String literalAddress, String routingType, boolean onlyQueue) {
+        String address = withoutPrefix(literalAddress);
         String name = withoutPrefix(source.get("name").text());
         OutputNode queue = new OutputNode(source).put("name", name)
                 .put("durable", source.flag("durable", true) ? null : false);
@@ -356,7 +376,7 @@ final class ArtemisTranslator {
             }
         }
         queuesByAddress.computeIfAbsent(address, key -> new ArrayList<>()).add(name);
-        config.access.queue(name, address);
+        config.access.queue(name, literalAddress);
     }
 
     private static @Nullable String filter(SourceNode filter) {
@@ -377,21 +397,40 @@ final class ArtemisTranslator {
         }
     }
 
-    private Stream<String> literalWords(SourceNode match) {
-        return words(match.text()).stream().filter(word -> !word.equals(anyWords) && !word.equals(singleWord));
+    private Stream<String> literalWords(String match) {
+        return words(match).stream().filter(word -> !word.equals(anyWords) && !word.equals(singleWord));
     }
 
     private void addressRule(SourceNode setting, SourceNode match, Map<String, Set<String>> roles) {
         List<String> patterns = patterns(match);
-        if (WildcardPattern.hasWildcardCharacter(patterns.getFirst())
-                && literalWords(match).anyMatch(REGEX_OPERATOR.asPredicate())) {
+        boolean literal = version2Core().isPresent() && !WildcardPattern.hasWildcardCharacter(patterns.getFirst());
+        if (!literal && literalWords(match.text()).anyMatch(REGEX_OPERATOR.asPredicate())) {
             throw match.unsupported("the source broker reads a part of this pattern as a regular expression");
-        } else if (version2Core().isEmpty() && PARTIAL_PREFIX.matcher(patterns.getFirst()).matches()) {
+        } else if (match.text().contains("{")) {
+            throw match.unsupported("SluiceMQ reads a name in braces as a variable");
+        } else if (version2Core().isEmpty() && hasPartialPrefix(patterns.getFirst())) {
             throw match.unsupported(
                     "a wildcard stands for a part of a prefix; write one rule for jms.queue. and one for jms.topic.");
+        } else if (version2Core().isEmpty() && lacksPrefix(patterns.getFirst())) {
+            setting.approximated(ImportNote.WIDER_ACCESS + "also applies to the JMS queues and topics with these names,"
+                    + " which HornetQ, WildFly and Artemis 1 match with jms.queue. or jms.topic.");
         }
-        int rank = words(match.text()).contains(anyWords) ? match.text().length() : AccessRule.FIXED_WORDS;
-        patterns.forEach(pattern -> config.access.rule(new AccessRule(setting, pattern, roles, rank)));
+        for (String pattern : patterns) {
+            // In HornetQ, orders.# does not match orders.
+            boolean needsWord = isHornetQ() && withoutPrefix(pattern).endsWith(".#");
+            config.access.rule(
+                    new AccessRule(setting, needsWord ? pattern.replaceFirst("#$", "*.#") : pattern, pattern, roles,
+                            rankOf(match.text())));
+        }
+    }
+
+    private int rankOf(String match) {
+        if (words(match).contains(anyWords)) {
+            return match.length();
+        }
+        return version2Core().isEmpty() && words(match).contains(singleWord)
+                ? AccessRule.UNORDERED_WORDS
+                : AccessRule.FIXED_WORDS;
     }
 
     private void securitySetting(SourceNode setting) {
@@ -408,7 +447,7 @@ final class ArtemisTranslator {
                         + " to its roles; a role that may not consume from the queue cannot read its address either");
             } else if (hasLiteralPrefix(setting, match)) {
                 return;
-            } else if (literalWords(match).anyMatch(WildcardPattern::hasWildcardCharacter)) {
+            } else if (literalWords(match.text()).anyMatch(WildcardPattern::hasWildcardCharacter)) {
                 setting.skip(Kind.UNSUPPORTED, ImportNote.WIDER_ACCESS
                         + "one of its words is a wildcard only in SluiceMQ, so the source broker applies the rule only to names with that word");
                 return;
@@ -421,11 +460,14 @@ final class ArtemisTranslator {
         }
         setting.each("permission", permission -> {
             String type = permission.get("type").text();
-            Set<String> names = Set.copyOf(permission.get("roles").words());
+            Set<String> names = new HashSet<>(permission.get("roles").words());
+            if (names.remove(RolePermissions.EVERYONE)) {
+                permission.approximated("the role * is left out, because it stands for every user only in ActiveMQ");
+            }
             switch (type) {
                 case "send", "consume", "createDurableQueue", "deleteDurableQueue", "createNonDurableQueue",
                         "createTempQueue" ->
-                    roles.put(type, names);
+                    roles.computeIfAbsent(type, _ -> new HashSet<>()).addAll(names);
                 case "manage", "view", "edit" -> throw permission.unsupported("give the user a 'role' instead");
                 case "browse" -> permission.approximated("only the roles that may consume can browse");
                 default -> permission.skip(Kind.NOT_NEEDED,
@@ -439,7 +481,8 @@ final class ArtemisTranslator {
         roles.put("configure", configure);
         roles.put("write", roles.getOrDefault("send", Set.of()));
         roles.put("read", roles.getOrDefault("consume", Set.of()));
-        roles.put(RolePermissions.SUBSCRIBE, Stream.of("createDurableQueue", "createNonDurableQueue", "createTempQueue")
-                .flatMap(type -> roles.getOrDefault(type, Set.of()).stream()).collect(Collectors.toSet()));
+        roles.put(RolePermissions.SUBSCRIBE,
+                Stream.of(RolePermissions.SUBSCRIBE_DURABLY, "createNonDurableQueue", "createTempQueue")
+                        .flatMap(type -> roles.getOrDefault(type, Set.of()).stream()).collect(Collectors.toSet()));
     }
 }

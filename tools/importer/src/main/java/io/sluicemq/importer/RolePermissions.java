@@ -5,7 +5,6 @@ import static io.sluicemq.api.users.PermissionPatterns.TOPICS;
 import static io.sluicemq.base.WildcardPattern.hasWildcardCharacter;
 
 import io.sluicemq.api.users.PermissionPatterns;
-import io.sluicemq.base.WildcardPattern;
 import io.sluicemq.importer.ImportNote.Kind;
 import java.util.ArrayList;
 import java.util.Collection;
@@ -34,17 +33,32 @@ final class RolePermissions {
      * The roles that may use the matching addresses.
      *
      * @param pattern may have the prefix {@link ImportedConfig#QUEUES} or {@link ImportedConfig#TOPICS}
+     * @param subscriptionPattern the pattern for reading topics. HornetQ's rule for {@code news.#} does not match {@code news},
+     *     but allows a subscription to {@code news.#}, which receives that topic too.
      * @param roles by permission: configure, write or read
-     * @param rank {@link #ADDITIVE}, {@link #FIXED_WORDS}, or the length of a match that accepts any number of words. A rule
-     *     replaces those of a lower rank, so {@code *.secret} replaces {@code orders.#}.
+     * @param rank {@link #ADDITIVE}, {@link #FIXED_WORDS}, {@link #UNORDERED_WORDS}, or the length of a match that accepts any
+     *     number of words. A rule replaces those of a lower rank, so {@code *.secret} replaces {@code orders.#}.
      */
-    record AccessRule(SourceNode source, String pattern, Map<String, Set<String>> roles, int rank) {
+    record AccessRule(SourceNode source, String pattern, String subscriptionPattern, Map<String, Set<String>> roles,
+            int rank) {
 
         /** The rank of a rule of ActiveMQ, which adds to the others. */
         static final int ADDITIVE = -1;
 
         /** The rank of a rule of Artemis for a fixed number of words. Among these, the leftmost literal word decides. */
         static final int FIXED_WORDS = Integer.MAX_VALUE;
+
+        /** The rank of a match with {@code *} in HornetQ and Artemis 1, which order such matches inconsistently. */
+        static final int UNORDERED_WORDS = FIXED_WORDS - 1;
+
+        AccessRule(SourceNode source, String pattern, Map<String, Set<String>> roles, int rank) {
+            this(source, pattern, pattern, roles, rank);
+        }
+
+        /** Returns the rule with the pattern that grants the permission. */
+        AccessRule granting(String kind, String permission) {
+            return subscribes(kind, permission) ? new AccessRule(source, subscriptionPattern, roles, rank) : this;
+        }
 
         String names() {
             return ImportedConfig.withoutPrefix(pattern);
@@ -58,8 +72,15 @@ final class RolePermissions {
             return !hasKind() || pattern.startsWith(ImportedConfig.QUEUES) == kind.equals(QUEUES);
         }
 
+        /** Returns whether the source broker applies the rule to an address, which may have a prefix. */
+        boolean matches(String address) {
+            return hasKind()
+                    ? ImportedConfig.covers(pattern, address)
+                    : ImportedConfig.covers(pattern, ImportedConfig.withoutPrefix(address));
+        }
+
         /**
-         * Two rules with equally long matches replace each other, because Artemis does not define their order. If only one has a
+         * Two rules of the same rank replace each other, because the source broker does not define their order. If only one has a
          * prefix, they apply to different addresses in the source broker, so their ranks do not count.
          */
         boolean replaces(AccessRule other) {
@@ -74,8 +95,12 @@ final class RolePermissions {
 
         /** Reading a topic includes subscribing to it, for which Artemis requires a further permission. */
         boolean allows(String kind, String permission, String role) {
-            boolean subscribes = kind.equals(TOPICS) && permission.equals("read") && roles.containsKey(SUBSCRIBE);
-            return allows(permission, Set.of(role)) && (!subscribes || allows(SUBSCRIBE, Set.of(role)));
+            return allows(permission, Set.of(role))
+                    && (!subscribes(kind, permission) || allows(SUBSCRIBE, Set.of(role)));
+        }
+
+        boolean subscribes(String kind, String permission) {
+            return kind.equals(TOPICS) && permission.equals("read") && roles.containsKey(SUBSCRIBE);
         }
 
         boolean allows(String permission, Set<String> userRoles) {
@@ -89,6 +114,7 @@ final class RolePermissions {
     /**
      * Queues that the source broker authorizes by their address, whereas SluiceMQ also accepts their names.
      *
+     * @param address with any prefix that it has in the source broker
      * @param exception the pattern that excludes them from a permission
      */
     private record AddressQueues(String names, String address, String exception) {}
@@ -96,7 +122,11 @@ final class RolePermissions {
     /** The roles that may create a subscription's queue. Without this entry in a rule, all its readers may. */
     static final String SUBSCRIBE = "subscribe";
 
-    private static final String EVERYONE = "*";
+    /** The roles of {@link #SUBSCRIBE} that may create a durable subscription. */
+    static final String SUBSCRIBE_DURABLY = "createDurableQueue";
+
+    static final String EVERYONE = "*";
+
     private static final String TOPIC_EXCHANGE = "amq.topic";
 
     private final Map<String, OutputNode> users = new LinkedHashMap<>();
@@ -146,8 +176,9 @@ final class RolePermissions {
      * address would also exclude the other addresses that it matches.
      */
     void queue(String name, String address) {
-        if (!name.equals(address)) {
-            addressQueues.add(new AddressQueues(name, address, hasWildcardCharacter(address) ? name : address));
+        if (!address.equals(name) && !address.equals(ImportedConfig.QUEUES + name)) {
+            addressQueues.add(new AddressQueues(name, address,
+                    hasWildcardCharacter(address) ? name : ImportedConfig.withoutPrefix(address)));
         }
     }
 
@@ -226,7 +257,7 @@ final class RolePermissions {
             for (String permission : List.of("configure", "write", "read")) {
                 List<String> patterns = rules.stream().filter(rule -> grants(rule, permission, role))
                         .flatMap(rule -> Stream.of(QUEUES, TOPICS)
-                                .flatMap(kind -> patternOf(rule, kind, permission, role)))
+                                .flatMap(kind -> patternOf(rule.granting(kind, permission), kind, permission, role)))
                         .toList();
                 grant.put(permission, mergeKinds(patterns));
                 if (!patterns.isEmpty()) {
@@ -252,6 +283,9 @@ final class RolePermissions {
                     .approximated("role " + role + " may not create a subscription, so it does not read these topics;"
                             + " to allow that, grant read for " + TOPICS + rule.names());
             return Stream.empty();
+        } else if (rule.subscribes(kind, permission) && !rule.allows(SUBSCRIBE_DURABLY, Set.of(role))) {
+            rule.source.approximated(ImportNote.WIDER_ACCESS + "role " + role
+                    + " may also create durable subscriptions, because every reader of a topic may");
         }
         List<AccessRule> denying =
                 replacing(rule).filter(other -> other.covers(kind) && !other.allows(kind, permission, role)).toList();
@@ -291,7 +325,9 @@ final class RolePermissions {
                         && !allowsAddress(queues.address, permission, role))
                 .map(AddressQueues::exception).distinct()
                 .filter(added -> exceptions.stream().noneMatch(each -> ImportedConfig.covers(each, added))).toList();
-        denied.stream().filter(WildcardPattern::hasWildcardCharacter)
+        denied.stream()
+                .filter(names -> hasWildcardCharacter(names)
+                        || (rule.hasKind() && allowsAddress(ImportedConfig.QUEUES + names, permission, role)))
                 .forEach(names -> rule.source.approximated("role " + role + " does not get " + permission
                         + " permission for any queue that matches " + names
                         + ", because some belong to an address that it may not use"));
@@ -299,7 +335,7 @@ final class RolePermissions {
     }
 
     private boolean allowsAddress(String address, String permission, String role) {
-        Predicate<AccessRule> matches = rule -> ImportedConfig.covers(rule.names(), address);
+        Predicate<AccessRule> matches = rule -> rule.matches(address);
         Predicate<AccessRule> allows = rule -> rule.allows(permission, Set.of(role));
         return rules.stream().filter(matches.and(allows))
                 .anyMatch(rule -> replacing(rule).filter(matches).allMatch(allows));

@@ -199,7 +199,7 @@ class AccessTranslationIT extends ImportFixture {
             allowed.values().removeIf(each -> !each);
 
             convert("source.xml", (artemis
-                    ? "<security-settings>%s</security-settings>"
+                    ? "<core><security-settings>%s</security-settings></core>"
                     : "<broker><plugins><authorizationPlugin><map><authorizationMap><authorizationEntries>%s"
                             + "</authorizationEntries></authorizationMap></map></authorizationPlugin></plugins></broker>")
                     .formatted(xml));
@@ -248,6 +248,134 @@ class AccessTranslationIT extends ImportFixture {
         }
     }
 
+    /** HornetQ's own repository of rules decides for the addresses of JMS queues and topics. */
+    @Test
+    void shouldApplyTheRuleThatHornetQApplies() throws IOException {
+        List<String> prefixes =
+                List.of("jms.queue.", "jms.queue.", "jms.queue.", "jms.queue.", "jms.topic.", "jms.topic.",
+                        "jms.", "*.*.", "");
+        List<String> names = Stream.of("a", "bbb", "c")
+                .flatMap(name -> Stream.of("", ".a", ".bbb", ".a.a", ".bbb.c").map(name::concat)).toList();
+        int exact = 0;
+        for (int round = 0; round < 16 * ROUNDS; round++) {
+            var hornetQ = new org.hornetq.core.settings.impl.HierarchicalObjectRepository<String>();
+            StringBuilder xml = new StringBuilder();
+            for (String match : Stream.generate(() -> pick(prefixes) + pick(List.of("", "", "a.", "bbb.", "*."))
+                    + pick(List.of("a", "bbb", "*", "#", "#"))).distinct().limit(random.nextInt(2, 5)).toList()) {
+                String role = pick(List.of("app", "other"));
+                hornetQ.addMatch(match, role);
+                xml.append("<security-setting match='%s'><permission type='send' roles='%s'/></security-setting>%n"
+                        .formatted(match, role));
+            }
+
+            convert("source.xml",
+                    "<configuration><security-settings>%s</security-settings></configuration>".formatted(xml));
+
+            Set<String> expected = new TreeSet<>();
+            Map.of("jms.queue.", "write directly to ", "jms.topic.", "write topic ")
+                    .forEach((prefix, action) -> names.stream()
+                            .filter(name -> "app".equals(hornetQ.getMatch(prefix + name)))
+                            .forEach(name -> expected.add(action + name)));
+            PermissionGrant grant = PermissionGrant.of(imported("groups", "app"));
+            Set<String> granted = new TreeSet<>();
+            names.stream().filter(grant::allowsSendingTo).forEach(name -> granted.add("write directly to " + name));
+            names.stream().filter(name -> grant.allowsKey(Permission.WRITE, "amq.topic", name))
+                    .forEach(name -> granted.add("write topic " + name));
+            if (report().stream().noneMatch(line -> line.contains(ImportNote.WIDER_ACCESS))) {
+                assertThat(granted).as("%s%s", xml, result.yaml()).isSubsetOf(expected);
+            }
+            if (report().stream().noneMatch(line -> line.contains("security-setting"))) {
+                assertThat(granted).as("%s%s", xml, result.yaml()).isEqualTo(expected);
+                exact++;
+            }
+        }
+        assertThat(exact).as("imports without a note on a rule").isGreaterThan(4 * ROUNDS);
+    }
+
+    @ParameterizedTest
+    @CsvSource(delimiter = ';', textBlock = """
+            <delimiter>/</delimiter>     ; *           ; x          ; payroll/eu ; wildcards match only words
+            <single-word>+</single-word> ; '#'         ; pay+       ; payroll    ; a wildcard must be a whole word
+            <delimiter>.</delimiter>     ; '#'         ; pay*       ; payroll    ; a wildcard must be a whole word
+            <delimiter>.</delimiter>     ; home.{user} ; x          ; home.bob   ; as a variable
+            """)
+    void shouldNotTranslateAMatchThatHasAnotherMeaningHere(String syntax, String own, String other, String name,
+            String reported) throws IOException {
+        convert("source.xml", """
+                <core><wildcard-addresses>%s</wildcard-addresses>
+                <security-setting match="%s"><permission type="send" roles="app"/></security-setting>
+                <security-setting match="%s"><permission type="send" roles="other"/></security-setting></core>
+                """.formatted(syntax, own, other));
+
+        assertThat(PermissionGrant.of(imported("groups", "app")).with(new PatternVariables("bob", "", "/"))
+                .allowsSendingTo(name)).isFalse();
+        assertThat(report()).anyMatch(line -> line.contains(reported));
+    }
+
+    @Test
+    void shouldGiveAPermissionToEachNamedRoleAndToNoOther() throws IOException {
+        convert("source.xml", """
+                <core><security-setting match="a"><permission type="send" roles="app, *"/>
+                <permission type="send" roles="other"/></security-setting></core>""");
+
+        assertThat(tree(result.yaml()).path("groups").findValuesAsString("name")).containsExactly("app", "other");
+        assertThat(report()).anyMatch(line -> line.contains("the role * is left out"));
+    }
+
+    @ParameterizedTest
+    @CsvSource({"news, createNonDurableQueue, true", "jms.topic.news, createTempQueue, true",
+        "news, createDurableQueue, false", "jms.queue.news, createNonDurableQueue, false"})
+    void shouldReportAReaderThatGainsDurableSubscriptions(String match, String type, boolean reported)
+            throws IOException {
+        convert("source.xml", """
+                <security-setting match="%s"><permission type="consume" roles="app"/>
+                <permission type="%s" roles="app"/></security-setting>""".formatted(match, type));
+
+        assertThat(report().stream().anyMatch(line -> line.contains("may also create durable subscriptions")))
+                .isEqualTo(reported);
+    }
+
+    @ParameterizedTest
+    @CsvSource({"jms.topic.news, audit, false", "jms.topic.news, news, false", "news, audit, false",
+        "jms.queue.news, audit, true", "jms.queue.news, jms.queue.news, true"})
+    void shouldAuthorizeAQueueByTheRuleForThePrefixOfItsAddress(String address, String queue, boolean allowed)
+            throws IOException {
+        convert("source.xml", """
+                <configuration><queues><queue name="%s"><address>%s</address></queue></queues>
+                <security-setting match="jms.queue.#"><permission type="consume" roles="app"/></security-setting>
+                <security-setting match="jms.topic.#"><permission type="consume" roles="other"/></security-setting>
+                </configuration>""".formatted(queue, address));
+
+        assertThat(PermissionGrant.of(imported("groups", "app")).forQueuesOf("news").allows(Permission.READ,
+                ImportedConfig.withoutPrefix(queue))).isEqualTo(allowed);
+        assertThat(report().stream()
+                .anyMatch(line -> line.contains("role app does not get read permission for any queue")))
+                .as("the report says that the JMS queue news is closed too").isEqualTo(!allowed);
+    }
+
+    @Test
+    void shouldKeepAWildcardSubscriptionThatHornetQAllows() throws IOException {
+        convert("source.xml", """
+                <configuration><security-setting match="jms.topic.news.#"><permission type="send" roles="app"/>
+                <permission type="consume" roles="app"/><permission type="createDurableQueue" roles="app"/>
+                </security-setting></configuration>""");
+
+        PermissionGrant grant = PermissionGrant.of(imported("groups", "app"));
+        assertThat(grant.allowsKey(Permission.READ, "amq.topic", "news.#")).isTrue();
+        assertThat(grant.allowsKey(Permission.WRITE, "amq.topic", "news.eu")).isTrue();
+        assertThat(grant.allowsKey(Permission.WRITE, "amq.topic", "news")).isFalse();
+    }
+
+    @Test
+    void shouldTakeAMatchWithoutAWildcardLiterallyInArtemis2() throws IOException {
+        convert("source.xml", """
+                <core><security-setting match="#"><permission type="send" roles="app"/></security-setting>
+                <security-setting match="c++"><permission type="send" roles="other"/></security-setting></core>""");
+
+        assertThat(Stream.of("c", "c++").filter(PermissionGrant.of(imported("groups", "app"))::allowsSendingTo))
+                .containsExactly("c");
+    }
+
     @ParameterizedTest
     @CsvSource(delimiter = '|', textBlock = """
             orders.#    | *.secret        | orders.secret |
@@ -257,6 +385,7 @@ class AccessTranslationIT extends ImportFixture {
             news.>      | other           | news.eu       | one of its words is a wildcard only in SluiceMQ
             orders.#    | *.eu.*.#        | orders.eu.1   | neither this rule nor the one on line 2 takes precedence
             '#'         | (a).*           | a.b           | reads a part of this pattern as a regular expression
+            '#'         | payrolls?       | payroll       | reads a part of this pattern as a regular expression
             '#'         | jms.*.payroll.# | payroll.eu    | a wildcard stands for a part of a prefix
             """)
     void shouldNotGrantAnAddressThatTheSourceMayDeny(String own, String other, String name, String reported)
