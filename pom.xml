@@ -613,7 +613,7 @@
           <version>3.6.1</version>
           <configuration>
             <!-- Failsafe no longer reads the property by itself. -->
-            <skipTests>${skipTests}</skipTests>
+            <skipITs>${skipTests}</skipITs>
             <includes>
               <include>${failsafe.integration.tests}</include>
             </includes>
