@@ -320,6 +320,7 @@ class ScramIT {
 
     @ParameterizedTest
     @ValueSource(ints = {1, 3})
+    @Tag("full")
     void shouldAdmitAUserWhoseOtherClientsRetryAnOldPassword(int clients) {
         try (var throttled = new SaslAuthenticator(users, false, 20)) {
             LoginResult[] stale = new LoginResult[clients];
@@ -340,6 +341,7 @@ class ScramIT {
     /** A correct proof wins a turn at least once in {@code clients + 1}, so 300 turns cannot all be lost in practice. */
     @ParameterizedTest
     @ValueSource(ints = {4, 10})
+    @Tag("full")
     void shouldGiveACorrectLoginItsTurnAmongManyRetryingClients(int clients) {
         try (var throttled = new SaslAuthenticator(users, false, 20)) {
             IntStream.range(0, 19).forEach(_ -> prove(throttled, "old"));
@@ -365,6 +367,7 @@ class ScramIT {
 
     @Test
     @ExceedsLimit("SCRAM logins that wait")
+    @Tag("full")
     void shouldGiveNoMoreGuessesToAClientThatDoesNotWaitForItsRefusals() {
         try (var throttled = new SaslAuthenticator(users, false, 20)) {
             IntStream.range(0, 19).forEach(i -> prove(throttled, "guess " + i));
