@@ -41,7 +41,7 @@ final class GroupCommand extends CommandGroup {
         private String name;
 
         @Option(names = "--role", paramLabel = "ROLE", completionCandidates = UserCommand.RoleCandidates.class,
-                description = "monitor, operator or administrator (default: none).")
+                description = "management, monitor, operator or administrator (default: none).")
         private @Nullable AdminRole role;
 
         @Mixin

@@ -180,7 +180,7 @@ final class UserCommand extends CommandGroup {
         private String name;
 
         @Option(names = "--role", paramLabel = "ROLE", completionCandidates = RoleCandidates.class,
-                description = "monitor, operator or administrator (default: none).")
+                description = "management, monitor, operator or administrator (default: none).")
         private @Nullable AdminRole role;
 
         @Option(names = "--all", arity = "0..1", fallbackValue = "/", paramLabel = "VHOST",
@@ -243,7 +243,7 @@ final class UserCommand extends CommandGroup {
         private String name;
 
         @Option(names = "--role", paramLabel = "ROLE", completionCandidates = RoleCandidates.class,
-                description = "monitor, operator or administrator.")
+                description = "management, monitor, operator or administrator.")
         private @Nullable AdminRole role;
 
         @Option(names = "--group", paramLabel = "GROUP", description = "Replace a user's groups; repeat it for each.")

@@ -303,7 +303,8 @@ public final class HttpApiClient implements AutoCloseable {
                     ? "the broker at " + config().url() + " refused the access token; its log has the reason"
                     : "authentication failed for user '" + config().user() + "' at " + config().url() + " (" + response
                             .reason() + "): check --user and the password (SLUICEMQ_PASSWORD, --password-file),"
-                            + " or run the command on the broker's host as root or as the broker's user";
+                            + " or run the command on the broker's host as root or as the broker's user,"
+                            + " with --data if the broker's data directory is not the default one";
             case 403 -> "permission denied: " + response.reason();
             default -> response.reason();
         });
