@@ -92,11 +92,6 @@ public abstract class ClientProducer extends Producer {
         return 0;
     }
 
-    /** Returns whether a read pause would delay only this producer. */
-    public boolean isAloneOnConnection() {
-        return false;
-    }
-
     /** Returns whether the protocol can reject a publish without closing the connection. */
     public boolean survivesRejection() {
         return false;

@@ -321,11 +321,6 @@ final class IncomingTransfers extends ParkingProducer implements BodyAssembler.L
     }
 
     @Override
-    public boolean isAloneOnConnection() {
-        return connection.channelCount() == 1 && !session.consumes();
-    }
-
-    @Override
     public String description() {
         return "session " + session.channel();
     }

@@ -151,11 +151,6 @@ final class Amqp091Channel implements ProtocolChannel, CommandQueue.Handler<Queu
         return phase == Phase.OPEN && !consumeHandler.isIdle();
     }
 
-    /** Whether pausing reads would delay only publishes on this channel. */
-    boolean onlyPublishes() {
-        return phase == Phase.OPEN && !commands.hasPendingRequests() && transaction == null && consumeHandler.isIdle();
-    }
-
     // ---- incoming frames
 
     void onMethod(int id, ChannelMethod method) {

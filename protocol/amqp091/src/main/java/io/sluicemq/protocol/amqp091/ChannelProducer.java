@@ -69,11 +69,6 @@ final class ChannelProducer extends ParkingProducer {
     }
 
     @Override
-    public boolean isAloneOnConnection() {
-        return connection.channelCount() == 1 && channel.onlyPublishes();
-    }
-
-    @Override
     protected void onParkedDrained() {
         channel.onParkedDrained();
     }

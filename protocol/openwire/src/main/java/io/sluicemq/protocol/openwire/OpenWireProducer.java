@@ -287,12 +287,6 @@ final class OpenWireProducer extends ParkingProducer {
         return true;
     }
 
-    @Override
-    public boolean isAloneOnConnection() {
-        return connection.channelCount() == 1
-                && dispatcher.sessions().stream().allMatch(OpenWireSession::hasOnlyOneProducer);
-    }
-
     void remove() {
         removed = true;
         release();

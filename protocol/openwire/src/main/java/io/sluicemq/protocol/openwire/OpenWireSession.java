@@ -42,10 +42,6 @@ final class OpenWireSession implements ProtocolChannel {
         return consumers.get(id.value());
     }
 
-    boolean hasOnlyOneProducer() {
-        return producers.size() == 1 && consumers.isEmpty();
-    }
-
     /** A repeated command succeeds without effect, because a failover can send it twice. */
     void addProducer(AddProducer command, CommandSteps steps) {
         if (producer(command.id()) != null || !reserve(steps)) {

@@ -184,11 +184,6 @@ final class StompProducer extends ParkingProducer {
         return !ended;
     }
 
-    @Override
-    public boolean isAloneOnConnection() {
-        return subscriptions.isEmpty() && targets().size() <= 1;
-    }
-
     /** A later task, because the broker is still processing the publish. */
     @Override
     public void onRejected(BrokerError error) {

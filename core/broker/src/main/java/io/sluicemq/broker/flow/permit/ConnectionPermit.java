@@ -34,8 +34,8 @@ import org.slf4j.LoggerFactory;
  * Computes the {@link Permit} of one connection, and passes each change to its protocol.
  *
  * <p>Reading pauses when one kind of input exceeds {@link #limitBytes}: parked publishes, queued commands, or what an
- * alarm cannot park. It also pauses while the event loops are congested, while the connection waits for a turn of the
- * budget for input, and to throttle a lone producer that cannot be stopped otherwise.
+ * alarm cannot park. It also pauses while the event loops are congested, and while the connection waits for a turn of
+ * the budget for input.
  *
  * <p>A pause for parked publishes is interrupted by slices, which keep acknowledgements, heartbeats and other channels
  * working. A slice ends only when more publishes are parked. The address's settings can close the largest channel
@@ -201,13 +201,13 @@ public final class ConnectionPermit implements Permit, InputReport {
     public List<Wait> waits() {
         List<Wait> waits = new ArrayList<>();
         pauses.forEach((reason, since) -> waits.add(new Wait(reason, session.holderOf(reason), since)));
-        if (throttledProducers > 0 && !pauses.containsKey(WaitReason.THROTTLED)) {
+        if (throttledProducers > 0) {
             waits.add(new Wait(WaitReason.THROTTLED, session.holderOf(WaitReason.THROTTLED), throttledSinceNanos));
         }
         return waits;
     }
 
-    void setPaused(WaitReason reason, boolean paused) {
+    private void setPaused(WaitReason reason, boolean paused) {
         if (paused ? pauses.putIfAbsent(reason, loop.nanoTime()) == null : pauses.remove(reason) != null) {
             push();
         }

@@ -5,7 +5,6 @@ import io.sluicemq.api.producer.ClientProducer;
 import io.sluicemq.api.producer.ClientProducer.FlowSupport;
 import io.sluicemq.api.producer.ClientProducer.StopReason;
 import io.sluicemq.api.producer.PublishResult;
-import io.sluicemq.api.producer.WaitReason;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.broker.resource.memory.InputBudget;
@@ -33,7 +32,6 @@ final class ProducerPermit implements ClientProducer.Control {
     private long latestParkedBytes = -1;
     private boolean blocked;
     private boolean throttled;
-    private boolean pausesReading;
     private int unconfirmedFlowChanges;
     private boolean stopTimedOut;
     private boolean allowOnePublish;
@@ -110,7 +108,6 @@ final class ProducerPermit implements ClientProducer.Control {
     @Override
     public void onClosed() {
         cancelStopTimer();
-        setPausesReading(false);
         connection.stops().onFlowSettled();
     }
 
@@ -127,18 +124,13 @@ final class ProducerPermit implements ClientProducer.Control {
         connection.onParkedChanged(this, bytes, added);
     }
 
+    /** Reading never pauses for the throttle: py-amqp, for one, then aborts its connection and loses what it has sent. */
     @Override
     public void onThrottleChanged(boolean throttle) {
-        throttled = throttle;
-        connection.onThrottleChanged(throttle);
-        signal();
-        setPausesReading(throttle && !client.obeysFlow() && isOpen() && client.isAloneOnConnection());
-    }
-
-    private void setPausesReading(boolean pause) {
-        if (pausesReading != pause) {
-            pausesReading = pause;
-            connection.setPaused(WaitReason.THROTTLED, pause);
+        if (client.obeysFlow()) {
+            throttled = throttle;
+            connection.onThrottleChanged(throttle);
+            signal();
         }
     }
 

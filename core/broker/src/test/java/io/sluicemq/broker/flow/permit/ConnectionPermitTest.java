@@ -153,7 +153,6 @@ class ConnectionPermitTest {
     private final class Client extends ClientProducer {
         final List<Boolean> flows = new ArrayList<>();
         BrokerError closedWith;
-        boolean alone;
 
         Client(FlowSupport support) {
             super(loop, permit, support);
@@ -206,11 +205,6 @@ class ConnectionPermitTest {
         @Override
         public long creditBytes() {
             return SHARE;
-        }
-
-        @Override
-        public boolean isAloneOnConnection() {
-            return alone;
         }
 
         @Override
@@ -391,16 +385,16 @@ class ConnectionPermitTest {
     }
 
     @ParameterizedTest
-    @CsvSource({"NONE, true, true", "NONE, false, false", "SIGNAL, true, false"})
-    void shouldThrottleByAReadPauseOnlyIfThatDelaysNobodyElse(FlowSupport support, boolean alone, boolean pauses) {
+    @CsvSource({"NONE, false", "SIGNAL, true"})
+    void shouldThrottleOnlyAClientThatStopsOnRequest(FlowSupport support, boolean stops) {
         Client client = new Client(support);
-        client.alone = alone;
         advanceMillis(1);
 
         client.throttle();
-        assertThat(connection.pauses).hasSize(pauses ? 1 : 0);
-        assertThat(client.isFlowActive()).isEqualTo(support == FlowSupport.NONE);
-        assertThat(permit.waits()).containsExactly(new Wait(WaitReason.THROTTLED, "throttled", loop.nanoTime()));
+        assertThat(connection.pauses).isEmpty();
+        assertThat(client.isFlowActive()).isEqualTo(!stops);
+        assertThat(permit.waits())
+                .isEqualTo(stops ? List.of(new Wait(WaitReason.THROTTLED, "throttled", loop.nanoTime())) : List.of());
 
         client.unthrottle();
         assertThat(permit.waits()).isEmpty();
@@ -519,17 +513,6 @@ class ConnectionPermitTest {
 
         assertThat(connection.inputChecks).isOne();
         assertThat(connection.pauses).containsExactly(WaitReason.INPUT_MEMORY);
-    }
-
-    @Test
-    void shouldEndTheReadPauseOfAThrottledProducerThatCloses() {
-        Client client = new Client(FlowSupport.NONE);
-        client.alone = true;
-        client.throttle();
-
-        client.closeChannel();
-
-        assertThat(connection.pauses).isEmpty();
     }
 
     @Test

@@ -62,10 +62,6 @@ public final class CommandQueue<C> {
         return pendingRequests > 0 || !queued.isEmpty();
     }
 
-    public boolean hasPendingRequests() {
-        return pendingRequests > 0;
-    }
-
     public void enqueue(C command) {
         queued.add(command);
         oversized |= queued.size() > RETAINED_COMMANDS;
