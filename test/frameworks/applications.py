@@ -262,6 +262,11 @@ def fair_queue(environment):
     fairness.check(environment, spring_java())
 
 
+def celery_customers(environment):
+    require("python3-celery")
+    fairness.check_customers(environment)
+
+
 def java_checks(environment, suite):
     environment.run([*spring_java(), "FrameworkChecks", suite, f"amqp://127.0.0.1:{environment.port}",
                      f"http://127.0.0.1:{environment.http_port}"])
@@ -323,6 +328,7 @@ APPLICATIONS = {
     "spring-full-disk": functools.partial(spring_full_disk, nodes=1),
     "spring-full-cluster": functools.partial(spring_full_disk, nodes=3),
     "fair-queue": fair_queue,
+    "celery-fair": celery_customers,
     "hop": functools.partial(java_checks, suite="hop"),
     "amqp091-go": amqp091_go,
     "nagios": nagios,

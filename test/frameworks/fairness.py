@@ -10,6 +10,8 @@ from harness import DEADLINE_SECONDS, HERE, WORKLOAD_SECONDS, expect
 BACKLOG = 1_000_000
 JOB_MILLIS = 500
 QUIET_JOBS = 21
+RETRIES = 20
+IMPORTED_ROWS = 1000
 WORKERS = ["celery", "rabbitmq", "qpid", "artemis", "activemq"]
 VARIABLES = {"JOB_MILLIS": str(JOB_MILLIS), "QUIET_JOBS": str(QUIET_JOBS), "PYTHONPATH": HERE / "workers"}
 
@@ -74,3 +76,39 @@ def check(environment, java):
         median = statistics.median(waits(environment))
         expect(median < JOB_MILLIS, f"a quiet job of the {kind} workers waits {median} ms")
         environment.passed(f"a quiet job of the {kind} workers waits {median} ms, and at most {max(waits(environment))} ms")
+
+
+def check_customers(environment):
+    """Runs the policy that the guide recommends for Celery, with a customer who retries and one who imports."""
+    variables = {"PYTHONPATH": HERE / "workers", "ROWS": str(IMPORTED_ROWS)}
+
+    def submit(task, count):
+        environment.run([sys.executable, HERE / "workers/celery_customers.py", task, str(count)], **variables)
+
+    def await_events(event, count):
+        environment.wait_for(f"the {event} tasks", lambda: events(environment).count(event), count)
+
+    def queue():
+        return environment.api("queues/%2F/celery")
+
+    environment.api("policies/%2F/fair", {"pattern": "^celery$", "definition": {"fairness-key": "root_id", "max-prefetch": 1}}, "PUT")
+    workers = ["first", "second"]
+    for name in workers:
+        environment.start(name, [sys.executable, "-m", "celery", "--app=celery_customers", "worker", "--pool=threads",
+                                 "--concurrency=1", f"--hostname={name}", "--without-mingle"], **variables)
+    environment.wait_for("the workers", lambda: environment.queues("consumers").get("celery"), len(workers))
+
+    submit("webhook", RETRIES)
+    await_events("webhook", RETRIES)
+    environment.wait_for("the retries that the workers hold", lambda: queue()["messages_unacknowledged"], RETRIES)
+    submit("job", QUIET_JOBS)
+    await_events("job", QUIET_JOBS)
+    environment.passed(f"{QUIET_JOBS} jobs run while two workers hold {RETRIES} retries that are not due")
+
+    submit("import", 1)
+    await_events("import", 1)
+    submit("job", QUIET_JOBS)
+    await_events("job", 2 * QUIET_JOBS)
+    waiting = queue()["fairness"]["largest_keys"][0]["ready"]
+    expect(waiting > IMPORTED_ROWS / 2, f"the largest key has only {waiting} tasks after the other jobs")
+    environment.passed(f"with root_id, {QUIET_JOBS} jobs overtake {waiting} of the {IMPORTED_ROWS} tasks that one task has started")

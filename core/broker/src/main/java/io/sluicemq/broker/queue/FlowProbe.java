@@ -17,6 +17,7 @@ import io.sluicemq.broker.queue.QueueFlow.Group;
 import io.sluicemq.broker.queue.QueueFlow.Head;
 import io.sluicemq.broker.queue.QueueFlow.Reader;
 import io.sluicemq.broker.queue.QueueFlow.State;
+import io.sluicemq.broker.queue.dispatch.CountdownTracker;
 import io.sluicemq.broker.queue.entry.ConsumerTrend;
 import io.sluicemq.broker.queue.entry.QueueConsumer;
 import io.sluicemq.broker.queue.entry.QueueEntry;
@@ -29,8 +30,6 @@ import io.sluicemq.broker.resource.container.MessageContainer;
 import io.sluicemq.broker.settings.AddressFullPolicy;
 import io.sluicemq.broker.settings.AddressLimits;
 import io.sluicemq.broker.settings.options.FairnessOptions;
-import java.time.OffsetDateTime;
-import java.time.format.DateTimeParseException;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.EnumSet;
@@ -52,7 +51,6 @@ final class FlowProbe {
     private static final int MAX_LISTED = 32;
     /** The part of the listed consumers that are the least busy. */
     private static final int LEAST_BUSY = 8;
-    private static final int SMALL_HEADER_BYTES = 8192;
     /** The rates of half a minute say nothing about a later time. */
     private static final long FORECAST_MILLIS = TimeUnit.DAYS.toMillis(7);
     private static final int GROUP_SAMPLE_SIZE = 64;
@@ -163,18 +161,9 @@ final class FlowProbe {
         return Stream.of(queue.account(), queue.account().parent(), multicast).filter(Objects::nonNull);
     }
 
-    /** Celery's message protocol 2 has the due time in the header {@code eta}, in ISO 8601. */
     private boolean holdsCountdown() {
-        Message held = queue.unacked().oldest() instanceof QueueEntry entry ? entry.queuedMessage() : null;
-        if (held == null || !held.hasContent() || held.headerBytes() > SMALL_HEADER_BYTES
-                || !(held.format().selectorValues(held).apply("eta") instanceof String eta)) {
-            return false;
-        }
-        try {
-            return OffsetDateTime.parse(eta).toEpochSecond() >= queue.loop().currentTimeMillis() / 1000;
-        } catch (DateTimeParseException e) {
-            return false; // another application's header
-        }
+        return queue.unacked().oldest() instanceof QueueEntry entry
+                && CountdownTracker.dueMillisOf(entry.queuedMessage()) > queue.loop().currentTimeMillis();
     }
 
     private static void addIf(Set<State> states, State state, boolean applies) {

@@ -23,6 +23,7 @@ import io.sluicemq.broker.observe.traffic.TrafficRecorder.TrafficSeries;
 import io.sluicemq.broker.queue.context.QueueDefinition;
 import io.sluicemq.broker.queue.dispatch.AckHandler;
 import io.sluicemq.broker.queue.dispatch.ConsumerTimeoutMonitor;
+import io.sluicemq.broker.queue.dispatch.CountdownTracker;
 import io.sluicemq.broker.queue.dispatch.Dispatcher;
 import io.sluicemq.broker.queue.dispatch.RedeliveryScheduler;
 import io.sluicemq.broker.queue.enqueue.EnqueueHandler;
@@ -77,6 +78,9 @@ public final class QueueCoordinator extends QueueState {
 
     /** Null until an XA branch uses the queue. */
     private @Nullable PreparedMessages prepared;
+
+    /** Null until the queue has a {@code max-prefetch} or a fairness key. */
+    private @Nullable CountdownTracker countdowns;
 
     /** Null until the queue first changes. */
     private @Nullable TrafficSeries traffic;
@@ -221,8 +225,17 @@ public final class QueueCoordinator extends QueueState {
         }
     }
 
+    /** Returns whether a consumer holds the delivery until it is due. */
+    public boolean isCountingDown(QueueEntry entry) {
+        return countdowns != null && countdowns.contains(entry);
+    }
+
     /** Adds, changes or removes the {@link #order} as the options require. */
     void updateOrder() {
+        if (countdowns == null && (options().fairness() != null || options().maxPrefetch() != Integer.MAX_VALUE)) {
+            countdowns = new CountdownTracker(this, dispatcher);
+            addObserver(countdowns); // before any order, which relies on that
+        }
         DispatchOrder previous = order();
         if (previous != null && previous.tryReconfigure()) {
             return;

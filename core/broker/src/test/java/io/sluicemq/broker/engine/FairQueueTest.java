@@ -10,7 +10,6 @@ import io.sluicemq.api.admin.FairnessView.KeyBacklog;
 import io.sluicemq.api.admin.PolicyDefinition;
 import io.sluicemq.api.auth.UserAccess;
 import io.sluicemq.api.auth.UserPrincipal;
-import io.sluicemq.api.consumer.ConsumerHandle;
 import io.sluicemq.api.consumer.ConsumerSpec;
 import io.sluicemq.api.consumer.Delivery;
 import io.sluicemq.api.consumer.Delivery.Outcome;
@@ -35,6 +34,8 @@ import io.sluicemq.broker.settings.SlowConsumerTopicRules;
 import io.sluicemq.broker.settings.VirtualHostPolicies;
 import io.sluicemq.testkit.ExceedsLimit;
 import java.time.Duration;
+import java.time.Instant;
+import java.time.ZoneOffset;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -348,17 +349,95 @@ class FairQueueTest {
         assertThat(pooled.creditWanted).isEqualTo(2);
     }
 
+    @ParameterizedTest
+    @ValueSource(booleans = {false, true})
+    void shouldServeASelectorInOrderOfArrival(boolean restart) {
+        declareFair(Map.of(CAP, 1));
+        client.does(() -> broker.queue("q").pageLimits(-1, 1));
+        publish("a1 a2 b3");
+        if (restart) {
+            broker = broker.stopAndReopen();
+            client = broker.connect(0);
+        }
+        TestConsumer selective =
+                client.consumes(ConsumerFilterTest.spec("q", new ConsumerFilterTest.Every(1, 0), false));
+        client.does(() -> selective.port.limit(10));
+        publish("a4");
+
+        assertThat(selective.texts()).containsExactly("a1", "a2", "b3", "a4");
+    }
+
+    private String dueIn(long seconds) {
+        return TestBroker.TestFormat.ETA_PREFIX
+                + Instant.ofEpochMilli(client.loop.currentTimeMillis()).plusSeconds(seconds).atOffset(ZoneOffset.UTC);
+    }
+
+    private static List<String> namesOf(TestConsumer consumer) {
+        return consumer.texts().stream().map(each -> each.substring(0, 2)).toList();
+    }
+
+    @ParameterizedTest
+    @CsvSource({"true, false", "false, false", "true, true", "false, true"})
+    void shouldNotCountATaskAgainstThePrefetchCapUntilItIsDue(boolean fair, boolean cappedLater) {
+        declare(Map.of());
+        Map<String, Object> capped =
+                fair ? Map.of("fairness-key", "@routing-key", "max-prefetch", 1) : Map.of("max-prefetch", 1);
+        apply(cappedLater ? Map.of() : capped);
+        TestConsumer worker = client.consumes("q", 10);
+        publish("a1" + dueIn(180) + " a2" + dueIn(90));
+        apply(capped);
+        publish("b1 b2 b3 b4");
+        worker.settles(2, Outcome.ACCEPTED);
+        assertThat(namesOf(worker)).containsExactly("a1", "a2", "b1", "b2");
+
+        broker.loops.advance(TimeUnit.SECONDS.toNanos(91));
+        worker.settles(3, Outcome.ACCEPTED);
+        assertThat(worker.deliveries).as("a2 is running").hasSize(4);
+        worker.settles(1, Outcome.ACCEPTED);
+        worker.settles(0, Outcome.ACCEPTED);
+        assertThat(namesOf(worker)).as("a1 has freed no place").endsWith("b2", "b3");
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {"@eta=tomorrow", "@eta=1960-01-01T00:00:00+00:00", "@eta=+999999999-01-01T00:00:00Z"})
+    void shouldCountATaskWithoutAUsableDueTime(String eta) {
+        declareFair(Map.of("x-max-prefetch", 1));
+        publish("a1" + eta + " b1");
+
+        assertThat(client.consumes("q", 10).deliveries).hasSize(1);
+    }
+
     @Test
-    void shouldRefuseASelectorAndLetABrowserSeeTheOrderOfArrival() {
+    void shouldApplyTheClientsPrefetchAndTheCapOfAKeyToTasksThatAreNotDue() {
+        declareFair(Map.of("x-max-prefetch", 1, CAP, 2));
+        publish("a1" + dueIn(60) + " a2" + dueIn(60) + " a3" + dueIn(60));
+        TestConsumer worker = client.consumes("q", 3);
+        publish("b1" + dueIn(60) + " c1");
+
+        assertThat(namesOf(worker)).containsExactly("a1", "a2", "b1");
+    }
+
+    @Test
+    void shouldGiveAKeyItsTurnWhileItsTasksAreNotDue() {
+        declareFair(Map.of("x-max-prefetch", 1));
+        TestConsumer crashing = client.consumes("q", 10);
+        publish("a1" + dueIn(60) + " a2" + dueIn(60));
+        client.<Void>asks(crashing.port::cancel).result();
+        client.settlesAll(crashing.deliveries, Outcome.REQUEUED);
+        TestConsumer worker = client.consumes("q", 10);
+        publish("b1 b2 b3 a3");
+        worker.settles(2, Outcome.ACCEPTED);
+
+        assertThat(namesOf(worker)).containsExactly("a1", "a2", "b1", "a3");
+    }
+
+    @Test
+    void shouldLetABrowserSeeTheOrderOfArrival() {
         declareFair(Map.of(CAP, 1));
         client.does(() -> broker.queue("q").pageLimits(-1, 1));
         publish("a1 a2 b3");
         ConsumerSpec selective = ConsumerFilterTest.spec("q", new ConsumerFilterTest.Every(1, 0), false);
 
-        assertThat(client
-                .<ConsumerHandle>asks(
-                        reply -> client.client.consumers().subscribe(selective, new TestConsumer(client), reply))
-                .error().toString()).contains("selector", "fairness-key");
         TestConsumer browser = client.consumes(selective.browsing());
         client.does(() -> browser.port.limit(10));
         assertThat(browser.texts()).containsExactly("a1", "a2", "b3");

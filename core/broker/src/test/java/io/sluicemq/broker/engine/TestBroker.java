@@ -270,6 +270,8 @@ class TestBroker {
 
         /** Starts a header that stands for {@code x-delay}. */
         static final String DELAY_PREFIX = "x-delay=";
+        /** Starts the end of a body that stands for the header {@code eta}. */
+        static final String ETA_PREFIX = "@eta=";
 
         @Override
         public Map<String, Object> headers(Message message) {
@@ -290,6 +292,11 @@ class TestBroker {
 
         @Override
         public Object selectorValue(Message message, String identifier) {
+            if (identifier.equals("eta") && message.chunks() == null
+                    && new String(message.body(), StandardCharsets.UTF_8) instanceof String text
+                    && text.contains(ETA_PREFIX)) {
+                return text.substring(text.indexOf(ETA_PREFIX) + ETA_PREFIX.length());
+            }
             return identifier.equals("header") ? group(message) : null;
         }
 

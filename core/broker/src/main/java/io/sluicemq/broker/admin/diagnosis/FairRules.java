@@ -84,17 +84,18 @@ final class FairRules {
         String unlessOrdered = perKey != null && perKey.isSerial() ? ", unless each key must stay in order" : "";
         IncidentCause cause = found == null ? null : found.cause();
         if (found != null && cause == IncidentCause.STALLED_CONSUMER) {
-            Remedy raise = Remedies.raiseCap(graph, queue, setting,
-                    " above the consumer's batch or the tasks that it holds for later, if it has either"
+            Remedy raise = Remedies.raiseCap(graph, queue, setting, perKey == null
+                    ? " above the consumer's batch, if it has one"
+                    : " above the consumer's batch or the tasks that it holds for later, if it has either"
                             + unlessOrdered);
-            if (queue.is(State.HOLDS_COUNTDOWN)) {
+            if (perKey != null && queue.is(State.HOLDS_COUNTDOWN)) {
                 return new DiagnosisBuilder(IncidentCause.IN_FLIGHT_CAP,
                         consumer.label() + " holds a task that is not due yet, and " + cap
                                 + " withholds the ready ones",
                         List.of(consumer), raise).shows(Symptom.ACCUMULATING);
             }
-            found.addEffect(cap
-                    + " withholds further messages, which starves a consumer that acknowledges in batches or holds tasks for later");
+            found.addEffect(cap + " withholds further messages, which starves a consumer that acknowledges in batches"
+                    + (perKey == null ? "" : " or holds tasks for later"));
             found.adviseFirst(raise);
         } else if (perKey != null && (cause == null || cause == IncidentCause.TOO_FEW_CONSUMERS
                 || cause == IncidentCause.LARGE_PREFETCH || cause == IncidentCause.SMALL_PREFETCH)) {

@@ -15,6 +15,8 @@ final class FairKey {
     private final List<KeyLane> lanes = new ArrayList<>(1);
     private int inFlight;
     private int delayed;
+    /** The part of {@link #inFlight} that its consumers hold until it is due. */
+    private int countdowns;
 
     FairKey(String name) {
         this.name = name;
@@ -38,6 +40,15 @@ final class FairKey {
 
     int inFlight() {
         return inFlight;
+    }
+
+    /** Returns the messages in flight that occupy a worker, which decide its turn. */
+    int running() {
+        return inFlight - countdowns;
+    }
+
+    void addCountdowns(int delta) {
+        countdowns += delta;
     }
 
     /** Returns its lanes, without the single messages that wait for a consumer, of which there can be many. */

@@ -210,6 +210,11 @@ final class FairOrder implements DispatchOrder {
     }
 
     @Override
+    public void onCountdownChanged(QueueEntry entry, int delta) {
+        unsettled.addCountdown(entry, delta);
+    }
+
+    @Override
     public void onGet() {
         table.parked().onGet();
     }

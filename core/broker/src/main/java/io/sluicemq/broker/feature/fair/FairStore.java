@@ -1,8 +1,5 @@
 package io.sluicemq.broker.feature.fair;
 
-import io.sluicemq.api.BrokerError;
-import io.sluicemq.api.consumer.ConsumerSpec;
-import io.sluicemq.api.consumer.ConsumerTarget;
 import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.broker.queue.OrdinaryStore;
@@ -46,14 +43,6 @@ public final class FairStore extends OrdinaryStore {
     private FairStore(QueueCoordinator queue) {
         super(queue);
         this.queue = queue;
-    }
-
-    @Override
-    public @Nullable BrokerError checkConsumer(ConsumerSpec spec, ConsumerTarget target) {
-        return queue.options().fairness() == null || spec.filter() == null || spec.browseOnly()
-                ? null
-                : new BrokerError.InvalidArgument(BrokerError.Kind.QUEUE, queue.name(), queue.account().virtualHost(),
-                        "selector", "a queue with a fairness-key does not support consumers with a selector");
     }
 
     @Override

@@ -31,7 +31,7 @@ final class LaneRotation {
     void addLast(KeyLane lane) {
         remove(lane);
         Turn turn = lane.turn();
-        turn.inFlight = lane.key().inFlight();
+        turn.inFlight = lane.key().running();
         if (turn.inFlight >= lists.length) {
             lists = Arrays.copyOf(lists, 2 * turn.inFlight);
         }

@@ -80,7 +80,16 @@ final class UnsettledKeys {
     void add(QueueEntry entry, FairKey key) {
         inFlight.put(entry, key);
         grown |= inFlight.size() + delayed.size() > SMALL_MAP_ENTRIES;
+        key.addCountdowns(queue.isCountingDown(entry) ? 1 : 0);
         table.addUnsettled(key, 1, 0);
+    }
+
+    /** A delivery that is not counted yet has its countdown counted by {@link #add}. */
+    void addCountdown(QueueEntry entry, int delta) {
+        if (inFlight.get(entry) instanceof FairKey key) {
+            key.addCountdowns(delta);
+            table.addUnsettled(key, 0, 0);
+        }
     }
 
     void onReturned(QueueEntry entry) {

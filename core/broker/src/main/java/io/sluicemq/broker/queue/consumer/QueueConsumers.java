@@ -399,19 +399,19 @@ public final class QueueConsumers {
     }
 
     /**
-     * Returns the selected consumer of the highest priority that can take a message and has the fewest unsettled ones, or
+     * Returns the selected consumer of the highest priority that can take a message and has the fewest running ones, or
      * null. It keeps its turn until {@link #endTurn}.
      */
     public @Nullable QueueConsumer leastLoaded(Predicate<QueueConsumer> selected) {
         QueueConsumer best = null;
         for (int i = 0; i < rotations.size() && best == null; i++) {
             Iterator<QueueConsumer> available = rotations.get(i).available.iterator();
-            while (available.hasNext() && (best == null || best.unsettled() > 0)) {
+            while (available.hasNext() && (best == null || best.running() > 0)) {
                 QueueConsumer each = available.next();
                 if (!each.canTake() || !isEligible(each)) {
                     each.setInRotation(false);
                     available.remove();
-                } else if ((best == null || each.unsettled() < best.unsettled()) && selected.test(each)) {
+                } else if ((best == null || each.running() < best.running()) && selected.test(each)) {
                     best = each;
                 }
             }

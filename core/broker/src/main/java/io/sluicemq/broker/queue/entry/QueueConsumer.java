@@ -117,6 +117,8 @@ public class QueueConsumer {
     private @Nullable WorkerActivity worker;
 
     private int unsettled;
+    /** The part of {@link #unsettled} that it holds until it is due. */
+    private int countdowns;
     private long settledMessages;
 
     private long unsettledBytes;
@@ -387,6 +389,15 @@ public class QueueConsumer {
         return unsettled;
     }
 
+    /** Returns the unsettled deliveries without the tasks that it holds until they are due. */
+    public int running() {
+        return unsettled - countdowns;
+    }
+
+    public void addCountdowns(int delta) {
+        countdowns += delta;
+    }
+
     /** Includes presettled deliveries. */
     public long settledMessages() {
         return settledMessages;
@@ -483,14 +494,14 @@ public class QueueConsumer {
         }
     }
 
-    /** Caps the unsettled deliveries of a client's consumer. Links and admin operations have windows of their own. */
+    /** Caps the {@link #running} deliveries of a client's consumer. Links and admin operations have windows of their own. */
     public void setMaxPrefetch(int messages) {
         maxPrefetch = isLocal() && !isAdmin() && !isPresettled() ? messages : UNLIMITED;
     }
 
     /** Returns whether {@code max-prefetch} withholds a message for which the client has credit. */
     public boolean isAtMaxPrefetch() {
-        return unsettled >= maxPrefetch && credit > 0 && delivered < limit;
+        return running() >= maxPrefetch && credit > 0 && delivered < limit;
     }
 
     /** Returns whether a fair queue chooses its messages. Browsers, links and selectors choose their own. */
@@ -630,7 +641,7 @@ public class QueueConsumer {
     /** Like {@link #canTake}, ignoring the window and shared credit. */
     public boolean hasDemand() {
         return !ended && paused == ConsumerHandle.PauseReason.NONE && !queuePaused && !superseded
-                && credit > 0 && delivered < limit && unsettled < maxPrefetch
+                && credit > 0 && delivered < limit && running() < maxPrefetch
                 && (allowance == null || !allowance.isExhausted() || unsettled == 0)
                 && (prefetchWindow == null || prefetchable(prefetchWindow, 1) > 0);
     }
@@ -647,7 +658,7 @@ public class QueueConsumer {
     /** Returns whether the client has credit for a message that its {@link #allowance} withholds. */
     public boolean awaitsAllowance() {
         return !ended && paused == ConsumerHandle.PauseReason.NONE && !queuePaused && credit > 0 && delivered < limit
-                && allowance != null && allowance.isExhausted() && unsettled > 0 && unsettled < maxPrefetch;
+                && allowance != null && allowance.isExhausted() && unsettled > 0 && running() < maxPrefetch;
     }
 
     /** A client that asks for a single message does not prefetch it. */
@@ -857,7 +868,7 @@ public class QueueConsumer {
         }
         long free = Math.min(credit, limit - delivered);
         if (maxPrefetch != UNLIMITED) {
-            free = Math.min(free, maxPrefetch - unsettled);
+            free = Math.min(free, maxPrefetch - running());
         }
         if (prefetchWindow != null) {
             free = Math.min(free, prefetchable(prefetchWindow, bytesEach));

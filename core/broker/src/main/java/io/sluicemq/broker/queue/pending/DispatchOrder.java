@@ -34,6 +34,12 @@ public interface DispatchOrder extends MessageObserver {
     /** Called just before an unacknowledged or delayed message is ready again. */
     void onReadyAgain(QueueEntry entry);
 
+    /**
+     * Called when a consumer begins (1) or ceases (-1) to hold a delivery that is not due yet. The call precedes the
+     * notification of that delivery or its settlement.
+     */
+    void onCountdownChanged(QueueEntry entry, int delta);
+
     /** Called at the end of each dispatch. Unlike the notifications, it may release memory. */
     void afterDispatch();
 
