@@ -12,7 +12,7 @@ x-user: &user
 x-node: &node
   image: sluicemq
   restart: unless-stopped
-  stop_grace_period: 30s
+  stop_grace_period: 60s
   mem_limit: 1g
   configs: [{source: sluicemq, target: /etc/sluicemq/sluicemq.yaml}]
   secrets: [ca.pem, node.pem, node.key, password]

@@ -343,6 +343,10 @@ limits:
   # Maximum time that the broker collects topic messages for another broker's federation or duplex bridge
   # while that is disconnected.
   #absent-peer-timeout: 7d
+  # Maximum time that a stop, a transfer of leadership, a fence or a move waits for consumers to acknowledge
+  # their deliveries. The wait also ends after half of this time without any acknowledgement. With `none`, the
+  # broker does not wait.
+  #drain-timeout: 20s
   # Maximum bytes in flight per AMQP 1.0 producer: its credit is this size divided by the recent message size,
   # and at least one. During an alarm, the broker also reads this much more from an AMQP 1.0 or Core
   # connection that consumes, to reach its acknowledgements.

@@ -14,8 +14,12 @@ public interface ClusterListener {
      */
     void onPromoted(Epoch epoch);
 
-    /** An operator moves the leadership away from this node. Blocks while the engine saves its state and ends its epoch. */
-    default void beforeHandover() {}
+    /**
+     * An operator moves the leadership away from this node. Blocks while the engine saves its state and ends its epoch.
+     *
+     * @param drain whether the engine first waits for the acknowledgements of its consumers
+     */
+    default void beforeHandover(boolean drain) {}
 
     /** The leader is now this node or another one; null if none is known. */
     void onLeaderChanged(@Nullable String leader);

@@ -181,10 +181,10 @@ final class LeadershipController {
     }
 
     /** Like {@link #transfer}, but lets the engine save its state first. */
-    void handOver(RaftMember raft, String memberId, String reason) throws IOException {
+    void handOver(RaftMember raft, String memberId, String reason, boolean drain) throws IOException {
         handovers.incrementAndGet(); // no new epoch may begin in between
         try {
-            listener.beforeHandover();
+            listener.beforeHandover(drain);
             transfer(raft, memberId, reason);
         } finally {
             handovers.decrementAndGet();

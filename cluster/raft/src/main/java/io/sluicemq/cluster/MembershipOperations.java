@@ -35,7 +35,8 @@ final class MembershipOperations {
         ADD,
         REMOVE,
         REPLACE,
-        TRANSFER
+        TRANSFER,
+        TRANSFER_WITHOUT_DRAIN
     }
 
     private enum Outcome {
@@ -221,7 +222,7 @@ final class MembershipOperations {
     }
 
     private void executeAsLeader(Operation operation, String node) throws IOException {
-        if (operation != Operation.TRANSFER || !node.isEmpty()) {
+        if (operation != Operation.TRANSFER && operation != Operation.TRANSFER_WITHOUT_DRAIN || !node.isEmpty()) {
             checkKnown(node);
         }
         acquireLock();
@@ -234,7 +235,8 @@ final class MembershipOperations {
                 case ADD -> add(raft, node);
                 case REMOVE -> remove(raft, node);
                 case REPLACE -> replace(raft, node);
-                case TRANSFER -> transfer(raft, node);
+                case TRANSFER -> transfer(raft, node, true);
+                case TRANSFER_WITHOUT_DRAIN -> transfer(raft, node, false);
             }
         } finally {
             lock.unlock();
@@ -319,7 +321,7 @@ final class MembershipOperations {
             throw new IllegalStateException("cannot remove node " + node + ": " + objection.get());
         }
         if (node.equals(self)) {
-            transfer(raft, "");
+            transfer(raft, "", true);
             execute(Operation.REMOVE, node);
         } else {
             change(raft, members, remaining);
@@ -360,7 +362,7 @@ final class MembershipOperations {
         admit(raft, node, newId);
     }
 
-    private void transfer(RaftMember raft, String node) throws IOException {
+    private void transfer(RaftMember raft, String node, boolean drain) throws IOException {
         if (node.equals(self)) {
             return;
         }
@@ -380,7 +382,7 @@ final class MembershipOperations {
         }
         for (int attempt = 1; !target.equals(raft.leader()); attempt++) {
             try {
-                leadership.handOver(raft, id, "an operator requested a transfer to node " + target);
+                leadership.handOver(raft, id, "an operator requested a transfer to node " + target, drain);
                 return;
             } catch (IOException e) {
                 // The election may still succeed. Ratis also lets the timer of an earlier transfer fail this one.

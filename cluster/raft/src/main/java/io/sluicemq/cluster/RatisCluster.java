@@ -229,8 +229,10 @@ public final class RatisCluster implements Cluster {
     }
 
     @Override
-    public void transfer(@Nullable String node) {
-        operations.execute(MembershipOperations.Operation.TRANSFER, node == null ? "" : node);
+    public void transfer(@Nullable String node, boolean drain) {
+        operations.execute(
+                drain ? MembershipOperations.Operation.TRANSFER : MembershipOperations.Operation.TRANSFER_WITHOUT_DRAIN,
+                node == null ? "" : node);
     }
 
     @Override

@@ -448,6 +448,27 @@ final class BrokerRuntime {
         }
     }
 
+    Duration drainTimeout() {
+        return config().limits().drainTimeout();
+    }
+
+    /**
+     * Waits for the acknowledgements of the clients that {@link #stop} will close. Returns early if {@code skip}
+     * completes or the broker fails.
+     */
+    void drain(CompletableFuture<?> skip) {
+        CompletableFuture<?> ended = CompletableFuture.anyOf(skip, failure);
+        if (stopped || failure.isDone()) {
+            return;
+        }
+        if (serving instanceof EngineRuntime engine) {
+            engine.drainClients("the stop of the broker", drainTimeout(), ended);
+        } else if (node instanceof ClusterNode follower && follower.router().isFollower()
+                && listeners().values().stream().anyMatch(each -> each.counters().open() > 0)) {
+            FollowerDrain.request(follower, drainTimeout(), ended);
+        }
+    }
+
     synchronized void stop() {
         if (!stopped) {
             stopped = true;

@@ -173,7 +173,9 @@ final class ClusterNode implements ClusterListener {
     }
 
     @Override
-    public void beforeHandover() {
+    public void beforeHandover(boolean drain) {
+        runtime.serving().ifPresent(engine -> engine.drainClients("a transfer of leadership",
+                drain ? runtime.drainTimeout() : Duration.ZERO, runtime.failure()));
         handOver(EpochRunner.LEADER_CHANGING);
     }
 

@@ -13,6 +13,7 @@ import io.sluicemq.bridge.LinkEngine;
 import io.sluicemq.bridge.LinkEnvironment;
 import io.sluicemq.broker.engine.BrokerEngine;
 import io.sluicemq.broker.engine.RecoveredBrokerState;
+import io.sluicemq.broker.session.MaintenanceDrain;
 import io.sluicemq.broker.settings.AddressSettings;
 import io.sluicemq.broker.settings.config.BrokerConfig;
 import io.sluicemq.datadir.DataDirectory;
@@ -109,6 +110,9 @@ final class EngineRuntime {
     private volatile List<LinkConfig> parameterLinks = List.of();
     /** Null unless the broker is a shard. */
     private volatile @Nullable ShardRuntime shards;
+
+    /** Null unless all clients are drained for a planned close. */
+    private volatile @Nullable MaintenanceDrain drain;
 
     /** Takes ownership of the journal. The caller must call {@link #close} even if {@link #start} fails. */
     EngineRuntime(RecoveredBrokerState store, SegmentQuarantine quarantine) {
@@ -355,6 +359,28 @@ final class EngineRuntime {
         return failures.stream().map(each -> "declarations (not applied: " + each + ")").toList();
     }
 
+    /**
+     * Stops the deliveries, and waits for their acknowledgements. {@link #beginStop} must follow. Returns early if
+     * {@code skip} completes or the engine's operations {@linkplain #failOperations fail}.
+     */
+    void drainClients(String reason, Duration timeout, CompletableFuture<?> skip) {
+        try {
+            MaintenanceDrain begun = engine().beginDrain(MaintenanceDrain.Scope.ALL, reason, timeout);
+            drain = begun;
+            CompletableFuture.anyOf(guard(begun.finished()), skip).exceptionally(_ -> null).join();
+        } catch (RejectedExecutionException e) {
+            LOG.debug("The engine has stopped before its drain", e);
+        }
+    }
+
+    /** Resumes the deliveries after {@link #drainClients}, unless {@link #beginStop} has followed. */
+    void cancelDrain() {
+        if (drain instanceof MaintenanceDrain begun && operationFailure == null) {
+            drain = null;
+            begun.stopReading().thenCompose(_ -> begun.end());
+        }
+    }
+
     void drainLinks() {
         if (links != null) {
             awaitOrLog(
@@ -367,6 +393,11 @@ final class EngineRuntime {
 
     /** Call before the clients are closed for planned work, so that the broker does not treat that as their failure. */
     void beginStop() {
+        if (drain instanceof MaintenanceDrain begun) {
+            drain = null;
+            awaitOrLog(CONNECTION_CLOSE_TIMEOUT, guard(begun.stopReading()), LogEvent.CONNECTIONS_ABORTED,
+                    "Closing the connections before their last publishes are confirmed");
+        }
         if (engine != null) { // null after a failed start, whose cause must not be hidden
             engine.beginStop();
         }

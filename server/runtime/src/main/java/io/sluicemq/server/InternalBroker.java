@@ -221,6 +221,17 @@ public final class InternalBroker implements AutoCloseable {
         runtime.stop();
     }
 
+    /**
+     * Like {@link #stop}, but first stops the deliveries and waits for their acknowledgements, for at most
+     * {@code limits.drain-timeout}.
+     *
+     * @param skip ends the wait when it completes
+     */
+    public void drainAndStop(CompletableFuture<?> skip) {
+        runtime.drain(skip);
+        runtime.stop();
+    }
+
     /** Same as {@link #stop}. */
     @Override
     public void close() {

@@ -28,6 +28,10 @@ record InternalHttpRoutes(BrokerRuntime runtime) {
                         .responds(_ -> usersFile(), RouteContent.map(200, String.class)),
                 HttpRoute.post(UsersFileEditor.EDIT_PATH, role, ShardScope.CATALOG, "Changes a user")
                         .parses(RouteContent.json(0, UserEdit.class)).responds(this::editUser, RouteContent.none(204)),
+                HttpRoute
+                        .post(FollowerDrain.PATH, role, ShardScope.PROCESS, "Drains the clients of a stopping follower")
+                        .parses(RouteContent.json(0, ObjectNode.class))
+                        .responds(this::drain, RouteContent.json(200, ObjectNode.class)),
                 HttpRoute.post(CONFIGURATION_PATH, role, ShardScope.PROCESS, "Replaces the cluster's configuration")
                         .parses(RouteContent.json(0, ObjectNode.class))
                         .responds(this::configure, RouteContent.json(200, ObjectNode.class)));
@@ -53,6 +57,11 @@ record InternalHttpRoutes(BrokerRuntime runtime) {
                     : ApiException.of(e);
         }
         return ApiResponse.of(204);
+    }
+
+    private ApiResponse drain(ApiRequest call) {
+        return ApiResponse
+                .of(ApiException.call(() -> FollowerDrain.serve(runtime.requireServing(), ApiJson.read(call.body()))));
     }
 
     private ApiResponse configure(ApiRequest call) {

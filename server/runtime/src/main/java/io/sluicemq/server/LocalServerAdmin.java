@@ -147,8 +147,8 @@ final class LocalServerAdmin implements ServerAdmin {
     }
 
     @Override
-    public void setFenced(AdminCaller actor, boolean fenced, boolean force) {
-        broker.site().setFenced(fenced, force);
+    public void setFenced(AdminCaller actor, boolean fenced, boolean force, boolean drain) {
+        broker.site().setFenced(fenced, force, drain);
         AuditLogger.logChange(LogEvent.ADMIN_ACTION, actor.toString(),
                 (fenced ? "fenced the site" : "lifted the fence") + (force ? " by force" : ""));
     }

@@ -77,7 +77,7 @@ final class ShardRuntime implements CatalogReplica.Host, CatalogAccess {
         this.engine = engine;
         this.config = config;
         this.configuredMembers = config.list().shards();
-        this.virtualHosts = engine.engine().virtualHostStore(ShardRuntime::startThread);
+        this.virtualHosts = engine.engine().virtualHostStore(ShardRuntime::startThread, runtime.drainTimeout());
         this.documents = runtime.metadata().shardDocuments();
         this.node = new ShardNode(documents.open(runtime.metadata().readShard(config.list())), this,
                 engine.engine().homeLoop(), engine.linkConnector(), config.secret(), config.tls());

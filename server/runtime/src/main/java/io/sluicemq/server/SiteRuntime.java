@@ -127,10 +127,15 @@ final class SiteRuntime implements SourceSite.SiteDocuments {
     }
 
     /** After a lifted fence, a cluster serves again with its next engine, and a single broker after a restart. */
-    void setFenced(boolean fenced, boolean force) {
-        runtime.requireServing();
+    void setFenced(boolean fenced, boolean force, boolean drain) {
+        EngineRuntime engine = runtime.requireServing();
         if (fenced) {
-            source.fence(force);
+            try {
+                source.fence(force, () -> engine.drainClients("a fence",
+                        drain ? runtime.drainTimeout() : Duration.ZERO, runtime.failure()));
+            } finally {
+                engine.cancelDrain(); // a fence that could not be stored has closed no client
+            }
         } else if (source.liftFence(force)) {
             runtime.node().ifPresent(node -> node.cluster().stepDown("the fence was lifted"));
         }

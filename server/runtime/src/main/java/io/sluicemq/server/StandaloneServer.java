@@ -19,6 +19,7 @@ import java.lang.management.ManagementFactory;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.Collectors;
@@ -141,7 +142,7 @@ public final class StandaloneServer {
         // The hook halts the JVM, which would otherwise exit with its own code (143 for SIGTERM).
         Runtime.getRuntime()
                 .addShutdownHook(new Thread(() -> Runtime.getRuntime().halt(stop(broker)), "sluicemq-exit"));
-        SighupHandler.install(() -> reload(broker));
+        SignalHandler.onHangup(() -> reload(broker));
         LogEvent.BROKER_STARTED.log(LOG,
                 "{}; {}", startLine(broker.settings().current().effective(),
                         broker.users().list().stream().map(UserView::name).toList()),
@@ -236,9 +237,11 @@ public final class StandaloneServer {
     }
 
     private int stop(InternalBroker broker) {
+        CompletableFuture<Void> secondSignal = new CompletableFuture<>();
+        SignalHandler.onTermination(() -> secondSignal.complete(null));
         LogEvent.BROKER_STOPPING.log(LOG, "Broker stopping");
         try {
-            broker.stop();
+            broker.drainAndStop(crashed ? CompletableFuture.completedFuture(null) : secondSignal);
             LogEvent.BROKER_STOPPED.log(LOG, "Broker stopped");
             return crashed || broker.failure().isDone() ? EXIT_FAILED : 0;
         } catch (RuntimeException e) {

@@ -13,7 +13,7 @@ import io.sluicemq.metadata.ReloadableConfig;
 import io.sluicemq.metadata.config.StandbyConfig;
 import io.sluicemq.metadata.config.format.ConfigException;
 import io.sluicemq.server.ServeOptions;
-import io.sluicemq.server.SighupHandler;
+import io.sluicemq.server.SignalHandler;
 import io.sluicemq.server.StandaloneServer;
 import io.sluicemq.server.StandbySettings;
 import java.io.IOException;
@@ -55,7 +55,7 @@ public final class SiteLauncher {
                 case STANDBY -> StandbyProcess.runUntilPromoted(options, out);
                 case SPARE -> {
                     SpareNode spare = new SpareNode(options);
-                    SighupHandler.install(spare::reload);
+                    SignalHandler.onHangup(spare::reload);
                     spare.runUntilNeeded(out);
                 }
             }

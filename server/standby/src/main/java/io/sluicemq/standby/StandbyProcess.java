@@ -8,7 +8,7 @@ import io.sluicemq.management.http.HttpApi;
 import io.sluicemq.management.http.route.ApiResponse;
 import io.sluicemq.metadata.config.format.ConfigException;
 import io.sluicemq.server.ServeOptions;
-import io.sluicemq.server.SighupHandler;
+import io.sluicemq.server.SignalHandler;
 import io.sluicemq.server.StandbySettings;
 import java.io.IOException;
 import java.io.PrintWriter;
@@ -74,7 +74,7 @@ public final class StandbyProcess implements AutoCloseable {
             // The copy is consistent at every instant, so there is nothing to finish.
             Thread exit = new Thread(() -> Runtime.getRuntime().halt(0), "sluicemq-exit");
             Runtime.getRuntime().addShutdownHook(exit);
-            SighupHandler.install(process::reload);
+            SignalHandler.onHangup(process::reload);
             out.println("SluiceMQ standby running");
             out.flush();
             Object outcome = process.outcome().thenApplyAsync(each -> each, AFTER_RESPONSE).join();

@@ -156,7 +156,7 @@ public final class EmbeddedCluster implements BrokerUnderTest {
 
     public void lead(String name) {
         if (!name.equals(admin(name).status().leader())) {
-            admin(name).transfer(name);
+            admin(name).transfer(name, false); // many tests hold deliveries on purpose
         }
         awaitServing(name);
     }

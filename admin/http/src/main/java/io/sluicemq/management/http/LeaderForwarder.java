@@ -46,8 +46,13 @@ public final class LeaderForwarder {
 
     /** Sends a POST to the leader, as a client of the admin socket would. Blocks. */
     public ObjectNode post(String path, ObjectNode body) {
+        return post(path, body, TIMEOUT);
+    }
+
+    /** Like {@link #post(String, ObjectNode)}, for a request that takes the leader longer than the others. */
+    public ObjectNode post(String path, ObjectNode body, Duration timeout) {
         ApiResponse response = forward(new HttpApi.Request("POST", path, Map.of(),
-                Map.of("content-type", ApiResponse.JSON), () -> ApiJson.bytes(body), ApiRequest.ADMIN_SOCKET));
+                Map.of("content-type", ApiResponse.JSON), () -> ApiJson.bytes(body), ApiRequest.ADMIN_SOCKET), timeout);
         ObjectNode json = ApiJson.read(response.body());
         if (response.status() == 503) {
             throw new ClusterUnavailableException(json.path("reason").asString(), null);
@@ -59,8 +64,12 @@ public final class LeaderForwarder {
     }
 
     ApiResponse forward(HttpApi.Request request) {
+        return forward(request, TIMEOUT);
+    }
+
+    private ApiResponse forward(HttpApi.Request request, Duration timeout) {
         try {
-            return RequestTunnel.send(bytes -> leader.call(bytes, TIMEOUT), request);
+            return RequestTunnel.send(bytes -> leader.call(bytes, timeout), request);
         } catch (IOException e) {
             throw new ClusterUnavailableException(
                     "no response from the leader (" + e.getMessage() + "); the outcome of the operation is unknown", e);

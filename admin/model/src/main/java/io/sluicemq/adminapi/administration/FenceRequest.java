@@ -7,5 +7,7 @@ import org.jspecify.annotations.Nullable;
  * Stops serving clients for a switch to the standby or, with false, cancels that.
  *
  * @param force fences without a standby that could take over, or lifts the fence with a new incarnation
+ * @param drain false closes the clients without waiting for acknowledgements
  */
-public record FenceRequest(@Omitted @Nullable Boolean fenced, @Omitted @Nullable Boolean force) {}
+public record FenceRequest(@Omitted @Nullable Boolean fenced, @Omitted @Nullable Boolean force,
+        @Omitted @Nullable Boolean drain) {}

@@ -299,16 +299,22 @@ public final class SourceSite {
      * Durably stops serving clients and links. Every snapshot that is opened after this returns is final.
      *
      * @param force whether to fence the site although no standby is current, or its configuration differs
+     * @param drain blocks until the clients may be closed; it is not run if the fence is refused
      * @throws IllegalStateException also if a switch would lose messages; the site then stays closed and no snapshot is
      *     final. Another call continues, unless the engine has ended meanwhile.
      */
-    public void fence(boolean force) {
+    public void fence(boolean force, Runnable drain) {
         Serving before = requireServing();
         if (options == null) {
             throw new IllegalStateException(NOT_CONFIGURED);
         }
-        // The wait must not hold the lock, which a standby's first copy needs.
-        fenceUnless(force ? null : before.state().isFenced() ? "its fence has just been lifted" : standbyObstacle());
+        // The waits must not hold the lock, which a standby's first copy needs.
+        String obstacle =
+                force ? null : before.state().isFenced() ? "its fence has just been lifted" : standbyObstacle();
+        if (obstacle == null && !closed) {
+            drain.run();
+        }
+        fenceUnless(obstacle);
     }
 
     private synchronized void fenceUnless(@Nullable String obstacle) {

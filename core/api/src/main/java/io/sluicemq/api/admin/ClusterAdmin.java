@@ -23,8 +23,13 @@ public interface ClusterAdmin {
     /** Removes a member whose data is lost and adds the node of the same name as a new member. */
     void replace(String node);
 
-    /** Transfers leadership to the node, or to the most up-to-date follower if it is null. */
-    void transfer(@Nullable String node);
+    /** Drains the clients, and transfers leadership to the node, or to the most up-to-date follower if it is null. */
+    default void transfer(@Nullable String node) {
+        transfer(node, true);
+    }
+
+    /** @param drain false to close the clients without waiting for their acknowledgements */
+    void transfer(@Nullable String node, boolean drain);
 
     /** Returns once this node's files contain every change that was confirmed before the call. */
     void sync();

@@ -79,9 +79,10 @@ public interface ServerAdmin {
      * Durably stops serving clients and links, so that the standby's next copy is final, or cancels that.
      *
      * @param force fences without a standby that could take over, or lifts the fence with a new incarnation
+     * @param drain whether a fence first waits for the acknowledgements of the consumers
      * @throws IllegalStateException if no standby is configured, or the change or a transient message cannot be stored
      */
-    void setFenced(AdminCaller caller, boolean fenced, boolean force);
+    void setFenced(AdminCaller caller, boolean fenced, boolean force, boolean drain);
 
     /** Returns when this node knew no leader or waited for replication. A single broker has no such episodes. */
     CompletableFuture<BlockingEpisodes> clusterBlockingEpisodes();

@@ -18,7 +18,7 @@ public interface VirtualHostStore {
     /** Records the epoch of an active or frozen copy, and lets it serve clients. */
     CompletableFuture<Void> activate(String name, long epoch);
 
-    /** Refuses new clients, stops expiry, and asks all clients and links to close. Idempotent. */
+    /** Drains the clients, then refuses new ones, stops expiry, and asks all clients and links to close. Idempotent. */
     CompletableFuture<Void> freeze(String name, long move);
 
     /** Counts the contents. The result for an active copy is not an atomic snapshot. */

@@ -22,7 +22,8 @@ public enum WaitReason {
     CONVERSION("the conversion of a large message"),
     OUTPUT("the client to read pending output"),
     ALARM("a resource alarm to clear"),
-    INPUT_MEMORY("memory for incoming data");
+    INPUT_MEMORY("memory for incoming data"),
+    MAINTENANCE("the broker to close it for planned maintenance");
 
     private final String description;
 

@@ -63,6 +63,7 @@ import io.sluicemq.broker.recovery.JournalReplayer;
 import io.sluicemq.broker.resource.disk.DiskShareMonitor;
 import io.sluicemq.broker.resource.disk.JournalReserve;
 import io.sluicemq.broker.resource.memory.MemoryBudget;
+import io.sluicemq.broker.session.MaintenanceDrain;
 import io.sluicemq.broker.session.ServerSession;
 import io.sluicemq.broker.session.SessionRegistry;
 import io.sluicemq.broker.settings.AddressLimits;
@@ -287,13 +288,24 @@ public final class BrokerEngine implements LinkBroker {
                 .thenCompose(_ -> onLoop(homeLoop(), () -> hosts.remove(name, host)));
     }
 
-    /** @param worker runs the steps of an import that would delay an event loop */
+    /** Returns a store whose freeze does not wait for acknowledgements. */
     public VirtualHostStore virtualHostStore(BackgroundWorker worker) {
+        return virtualHostStore(worker, Duration.ZERO);
+    }
+
+    /**
+     * @param worker runs the steps of an import that would delay an event loop
+     * @param drainTimeout see {@link MaintenanceDrain#begin}
+     */
+    public VirtualHostStore virtualHostStore(BackgroundWorker worker, Duration drainTimeout) {
         return new HostMoves(hosts, journal, checkpoints, worker,
                 (name, installer) -> new HostImport(name, contexts[0].storage(), contexts[0].memory(), journal,
                         queueIds,
                         Features.newReplayer(), worker, installer),
-                this::install, this::accessChanged, this::deleteVirtualHost);
+                this::install,
+                name -> beginDrain(new MaintenanceDrain.Scope(name, null), "the move of vhost '" + name + "'",
+                        drainTimeout),
+                this::accessChanged, this::deleteVirtualHost);
     }
 
     BrokerConfig settings() {
@@ -438,6 +450,11 @@ public final class BrokerEngine implements LinkBroker {
      */
     public void beginStop() {
         hosts.values().forEach(VirtualHost::markStopping);
+    }
+
+    /** See {@link MaintenanceDrain#begin}. May be called from any thread. */
+    public MaintenanceDrain beginDrain(MaintenanceDrain.Scope scope, String reason, Duration timeout) {
+        return MaintenanceDrain.begin(List.of(sessions), scope, reason, timeout);
     }
 
     /** Writes a checkpoint after all earlier ones, and fails if it was not written. */

@@ -120,6 +120,7 @@ final class FlowProbe {
         boolean paused = queue.consumerOperations().isPausedByOperator();
         addIf(states, State.EXPIRING, queue.pending().hasExpiring());
         addIf(states, State.PAUSED, paused);
+        addIf(states, State.DRAINING, active.stream().anyMatch(QueueConsumer::isDraining));
         addIf(states, State.BACKING_OFF, !paused && queue.isPaused());
         addIf(states, State.UNREADABLE_INDEX, queue.journal().hasUnreadableIndex());
         addIf(states, State.AT_DISK_SHARE, queue.facade().disk().isLimited());

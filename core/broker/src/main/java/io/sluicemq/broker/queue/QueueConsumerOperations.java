@@ -366,7 +366,7 @@ public final class QueueConsumerOperations {
         queue.loop().assertCurrent();
         receiver.end();
         queue.expiryTimer().restart();
-        if (dispatchPaused && !receiver.isAdmin()) {
+        if (dispatchPaused && !receiver.isAdmin() || receiver.isDraining()) {
             onEmpty.run();
             return;
         }

@@ -39,6 +39,8 @@ public record QueueFlow(
         /** A ready message has a time to live. */
         EXPIRING,
         PAUSED,
+        /** A consumer receives nothing because its connection is about to be closed for maintenance. */
+        DRAINING,
         /** Deliveries have stopped because too many returned messages wait for their redelivery delay. */
         BACKING_OFF,
         UNREADABLE_INDEX,

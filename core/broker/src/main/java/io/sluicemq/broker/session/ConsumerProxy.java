@@ -150,6 +150,7 @@ final class ConsumerProxy implements ConsumerHandle, QueueConsumer.Owner {
 
     @Override
     public void onReleased() {
+        session.consumers().onReleased(consumer);
         session.connectionMemory().adjust(-SessionBudget.bytesOf(spec()));
     }
 }

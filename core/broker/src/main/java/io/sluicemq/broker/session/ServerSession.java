@@ -612,6 +612,9 @@ public final class ServerSession
         recorded.forEach(wait -> waits.putIfAbsent(wait.reason(), wait.holder()));
         details.waits().forEach((reason, holder) -> waits.putIfAbsent(
                 reason, holder.isEmpty() ? producers.flow().holderOf(reason) : holder));
+        if (consumers.drain() instanceof MaintenanceDrain drain) {
+            waits.put(WaitReason.MAINTENANCE, drain.description());
+        }
         for (ConsumerProxy consumer : consumers.snapshot()) {
             long rate = consumer.queue().limitingDispatchRate();
             if (rate > 0) {

@@ -22,7 +22,9 @@ import io.sluicemq.broker.queue.entry.QueueConsumer;
 import io.sluicemq.broker.resource.memory.LoopMemoryTracker;
 import io.sluicemq.broker.resource.memory.MemoryBudget;
 import io.sluicemq.broker.settings.options.ArgumentValidator;
+import java.util.ArrayList;
 import java.util.HashSet;
+import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
@@ -47,6 +49,9 @@ public final class SessionConsumers implements ConsumerOperations {
     private final Set<DirectReplyAddress> replyAddresses = new HashSet<>();
     private long unwrittenReplyBytes;
     private int unsettledGets;
+    /** The consumers and gets that are subscribed or hold deliveries, with their queues. */
+    private final Map<QueueConsumer, QueueProxy> receivers = new LinkedHashMap<>(0);
+    private final List<MaintenanceDrain> drains = new ArrayList<>(0);
 
     SessionConsumers(
             ServerSession session, SessionRegistry registry, SessionBudget budget, Authorizer authorizer,
@@ -92,6 +97,8 @@ public final class SessionConsumers implements ConsumerOperations {
         ConsumerProxy handle = new ConsumerProxy(session, proxy, consumer, target);
         consumer.setOwner(handle);
         addWorker(proxy, consumer);
+        applyDrains(proxy, consumer);
+        receivers.put(consumer, proxy);
         consumers.add(handle);
         protocol.addConsumers(1);
         proxy.run(memory.loop(), () -> {
@@ -122,6 +129,49 @@ public final class SessionConsumers implements ConsumerOperations {
         if (consumer.isWorker()) {
             session.producers().flow().loans().onConsumerRemoved(consumer.spec().queue());
         }
+    }
+
+    void onReleased(QueueConsumer consumer) {
+        receivers.remove(consumer);
+    }
+
+    /** Call before the consumer is passed to its queue. */
+    private void applyDrains(QueueProxy queue, QueueConsumer consumer) {
+        for (MaintenanceDrain drain : drains) {
+            if (drain.stops(queue, consumer)) {
+                consumer.beginDrain(drain);
+            }
+        }
+    }
+
+    /** Applies a drain to later consumers and gets, and returns the earlier ones that it must stop. */
+    List<Map.Entry<QueueConsumer, QueueProxy>> beginDrain(MaintenanceDrain drain) {
+        drains.add(drain);
+        return stoppedBy(drain);
+    }
+
+    /** Resumes reading, and returns the consumers that the drain must resume. */
+    List<Map.Entry<QueueConsumer, QueueProxy>> endDrain(MaintenanceDrain drain) {
+        if (!drains.remove(drain)) {
+            return List.of();
+        }
+        session.listener().onDrained(false);
+        return stoppedBy(drain);
+    }
+
+    private List<Map.Entry<QueueConsumer, QueueProxy>> stoppedBy(MaintenanceDrain drain) {
+        return receivers.entrySet().stream().filter(each -> drain.stops(each.getValue(), each.getKey()))
+                .map(each -> Map.entry(each.getKey(), each.getValue())).toList();
+    }
+
+    boolean isDrainedBy(MaintenanceDrain drain) {
+        return drains.contains(drain);
+    }
+
+    /** Returns the drain that withholds this session's deliveries, or null. */
+    @Nullable
+    MaintenanceDrain drain() {
+        return drains.isEmpty() || receivers.isEmpty() ? null : drains.getFirst();
     }
 
     private boolean keepsMessages(QueueProxy queue) {
@@ -170,6 +220,7 @@ public final class SessionConsumers implements ConsumerOperations {
                 once, new GetTarget(constraint, onAckTimeout, callback), memory.loop(), session);
         addWorker(proxy, consumer);
         removeWorker(consumer);
+        applyDrains(proxy, consumer);
         if (settled || session.isAdmin()) {
             startGet(proxy, consumer, callback);
             return;
@@ -182,8 +233,10 @@ public final class SessionConsumers implements ConsumerOperations {
             return;
         }
         unsettledGets++;
+        receivers.put(consumer, proxy);
         QueueConsumer.Owner owner = () -> {
             unsettledGets--;
+            onReleased(consumer);
             budget.adjust(-bytes);
         };
         consumer.setOwner(owner);

@@ -29,6 +29,7 @@ import io.sluicemq.broker.flow.publish.SessionFlow;
 import io.sluicemq.broker.flow.publish.SpoolReader;
 import io.sluicemq.broker.host.VirtualHost;
 import io.sluicemq.broker.routing.MessageRouter;
+import java.util.ArrayList;
 import java.util.Collection;
 import java.util.HashMap;
 import java.util.LinkedHashSet;
@@ -59,6 +60,8 @@ public final class SessionRegistry {
     private final SessionFlow.Shared flow;
     private @Nullable Function<ServerSession, ManagementRequests> management;
     private final CreditRegistry credits;
+    /** The drains that new sessions join. */
+    private final List<MaintenanceDrain> drains = new ArrayList<>();
     private final LogRateLimiter droppedLines = new LogRateLimiter(TimeUnit.SECONDS.toNanos(30));
 
     public SessionRegistry(
@@ -87,6 +90,10 @@ public final class SessionRegistry {
 
     SessionRegistry[] peers() {
         return peers;
+    }
+
+    List<MaintenanceDrain> drains() {
+        return drains;
     }
 
     SessionFlow.Shared flow() {
@@ -177,6 +184,7 @@ public final class SessionRegistry {
             SessionSpec spec, VirtualHost host, SessionBudget budget, Callback<BrokerSession> callback) {
         ServerSession session = new ServerSession(spec, host, this, budget, false);
         sessions.add(session);
+        drains.stream().filter(drain -> drain.covers(session)).forEach(session.consumers()::beginDrain);
         session.onOpened();
         callback.onSuccess(session);
         budget.onOpened();

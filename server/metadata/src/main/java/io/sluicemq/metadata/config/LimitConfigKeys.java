@@ -115,6 +115,14 @@ public final class LimitConfigKeys {
                     + " while that is disconnected.")
             .defaultsTo(Duration.ofDays(7));
 
+    public static final Option<Duration> DRAIN_TIMEOUT = Option.of(
+            "drain-timeout",
+            OptionType.OPTIONAL_TIMEOUT,
+            "Maximum time that a stop, a transfer of leadership, a fence or a move waits for consumers to acknowledge"
+                    + " their deliveries. The wait also ends after half of this time without any acknowledgement."
+                    + " With `none`, the broker does not wait.")
+            .defaultsTo(Duration.ofSeconds(20));
+
     public static final Option<Long> MESSAGE_MEMORY = Option.of(
             "message-memory",
             OptionType.sizeOrPercentOf(LimitConfigKeys::maxHeap, "the heap"),
@@ -161,6 +169,7 @@ public final class LimitConfigKeys {
             MAX_TRANSACTION_SIZE,
             TRANSACTION_TIMEOUT,
             ABSENT_PEER_TIMEOUT,
+            DRAIN_TIMEOUT,
             PRODUCER_WINDOW_SIZE,
             BLOCKED_PUBLISH_DISK,
             MESSAGE_MEMORY,

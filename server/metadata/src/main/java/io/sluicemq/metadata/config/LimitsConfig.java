@@ -19,6 +19,7 @@ import org.jspecify.annotations.Nullable;
  * @param heartbeat whole seconds; zero disables heartbeats
  * @param transactionTimeout zero disables the timeout
  * @param absentPeerTimeout zero disables the timeout
+ * @param drainTimeout zero disables the wait
  */
 public record LimitsConfig(
         int maxConnections,
@@ -36,6 +37,7 @@ public record LimitsConfig(
         long topologyMemory,
         long connectionMemory,
         Duration absentPeerTimeout,
+        Duration drainTimeout,
         int producerWindowSize) {
 
     /** Completes the memory limits, and reports those that fit into the heap one by one, but not together. */
@@ -96,6 +98,7 @@ public record LimitsConfig(
                 plan.topologyBytes(),
                 plan.connectionBytes(),
                 limits.get(LimitConfigKeys.ABSENT_PEER_TIMEOUT),
+                limits.get(LimitConfigKeys.DRAIN_TIMEOUT),
                 Math.toIntExact(limits.get(LimitConfigKeys.PRODUCER_WINDOW_SIZE)));
     }
 }

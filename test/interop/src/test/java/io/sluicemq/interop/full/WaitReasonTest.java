@@ -27,6 +27,7 @@ import java.util.ArrayDeque;
 import java.util.Deque;
 import java.util.List;
 import java.util.Map;
+import java.util.concurrent.CompletableFuture;
 import org.apache.activemq.ActiveMQConnectionFactory;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Tag;
@@ -74,6 +75,7 @@ class WaitReasonTest {
             case OUTPUT -> new Case("does not read its socket", this::ignoreResponses);
             case ALARM -> new Case("disk", this::publishToFullDisk);
             case INPUT_MEMORY -> new Case("of input that this virtual host holds", this::sendIncompleteFrames);
+            case MAINTENANCE -> new Case("the drain before the stop of the broker", this::holdJobDuringStop);
         };
     }
 
@@ -129,6 +131,18 @@ class WaitReasonTest {
         for (int i = 0; i < 100; i++) {
             publish(1);
         }
+    }
+
+    private void holdJobDuringStop() throws Exception {
+        start("limits: {drain-timeout: 1h}");
+        publish(1);
+        await().until(() -> channel.basicGet(QUEUE, false) != null);
+        CompletableFuture<Void> skip = new CompletableFuture<>();
+        Thread stop = Thread.ofPlatform().start(() -> broker.drainAndStop(skip));
+        closing(() -> {
+            skip.complete(null);
+            stop.join();
+        });
     }
 
     private void createSessionOnHungDisk() throws Exception {

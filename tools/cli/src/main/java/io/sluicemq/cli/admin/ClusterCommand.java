@@ -19,6 +19,7 @@ import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
+import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 import tools.jackson.databind.JsonNode;
 
@@ -46,6 +47,9 @@ public final class ClusterCommand extends CommandGroup {
         /** Null if the command line names no node. */
         @Nullable
         String node;
+        /** Null unless the command line skips the drain. */
+        @Nullable
+        Boolean drain;
 
         @Mixin
         OutputFormatOption output;
@@ -60,7 +64,7 @@ public final class ClusterCommand extends CommandGroup {
             JsonNode response = switch (spec.name()) {
                 case "status" -> api.get(HttpApiClient.path("cluster"));
                 case "can-stop" -> api.get(path, node == null ? Map.of() : Map.of("node", node));
-                default -> api.post(path, new ClusterNodeRequest(node));
+                default -> api.post(path, new ClusterNodeRequest(node, drain));
             };
             // A response has no operation once the change has ended.
             while (HttpApiClient.bind(response, PendingClusterChange.class).operation() instanceof String id) {
@@ -187,7 +191,8 @@ public final class ClusterCommand extends CommandGroup {
             description = "Transfer leadership to another member.",
             footer = {
                 "",
-                "All clients are disconnected and must reconnect.",
+                "The leader waits for the consumers' acknowledgements. All clients are then",
+                "disconnected and must reconnect.",
                 "",
                 "  sluicemq cluster transfer b"
             })
@@ -196,6 +201,11 @@ public final class ClusterCommand extends CommandGroup {
                 description = "The new leader (default: the most up-to-date follower).")
         void node(String name) {
             node = name;
+        }
+
+        @Option(names = "--no-drain", description = "Do not wait for acknowledgements.")
+        void noDrain(boolean skip) {
+            drain = skip ? Boolean.FALSE : null;
         }
     }
 

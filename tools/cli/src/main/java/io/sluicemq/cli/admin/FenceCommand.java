@@ -19,10 +19,13 @@ public final class FenceCommand extends BrokerCommand {
     @Option(names = "--force", description = "Skip the checks of the standby. With --lift, supersede the other site.")
     private boolean force;
 
+    @Option(names = "--no-drain", description = "Do not wait for the consumers' acknowledgements.")
+    private boolean noDrain;
+
     @Override
     public Integer call() {
         return broker.report(api -> {
-            api.post(HttpApiClient.path("fence"), new FenceRequest(!lift, force));
+            api.post(HttpApiClient.path("fence"), new FenceRequest(!lift, force, noDrain ? Boolean.FALSE : null));
             return lift
                     ? "Lifted the fence. A cluster serves again at once, and a single broker after a restart."
                     : "Fenced. Keep this site running, and run 'sluicemq promote' at the standby.";

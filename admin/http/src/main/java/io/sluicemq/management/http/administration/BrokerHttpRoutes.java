@@ -86,7 +86,11 @@ public record BrokerHttpRoutes(BrokerAdmin broker, BrokerSnapshotCache snapshots
     private EmptyBody fence(ApiRequest call) {
         FenceRequest request = call.body(FenceRequest.class);
         boolean fenced = !Boolean.FALSE.equals(request.fenced());
-        ApiException.run(() -> server.setFenced(call.actor(), fenced, Boolean.TRUE.equals(request.force())));
+        if (!fenced && request.drain() != null) {
+            throw ApiException.badRequest("lifting a fence does not accept 'drain'");
+        }
+        ApiException.run(() -> server.setFenced(call.actor(), fenced, Boolean.TRUE.equals(request.force()),
+                !Boolean.FALSE.equals(request.drain())));
         return new EmptyBody();
     }
 

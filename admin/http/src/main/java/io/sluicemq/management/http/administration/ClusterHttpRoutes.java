@@ -64,7 +64,13 @@ public final class ClusterHttpRoutes {
                 route("add", "Copies the data to a node and makes it a member", node -> cluster().add(required(node))),
                 route("remove", "Removes a member", node -> cluster().remove(required(node))),
                 route("replace", "Replaces a member whose data is lost", node -> cluster().replace(required(node))),
-                route("transfer", "Transfers leadership", node -> cluster().transfer(node)));
+                awaiting(post("transfer", "Transfers leadership").accepts(ClusterNodeRequest.class), this::transfer));
+    }
+
+    private ApiResponse transfer(ApiRequest call) {
+        ClusterNodeRequest request = call.body(ClusterNodeRequest.class);
+        return change(call, "transfer" + (request.node() == null ? "" : " " + request.node()),
+                () -> cluster().transfer(request.node(), !Boolean.FALSE.equals(request.drain())));
     }
 
     private static RouteBuilder get(String path, RouteRole role, String summary) {
@@ -84,7 +90,11 @@ public final class ClusterHttpRoutes {
     /** @param change receives the node's name, or null if the request has none */
     private HttpRoute route(String action, String summary, Consumer<@Nullable String> change) {
         return awaiting(post(action, summary).accepts(ClusterNodeRequest.class), call -> {
-            String node = call.body(ClusterNodeRequest.class).node();
+            ClusterNodeRequest request = call.body(ClusterNodeRequest.class);
+            if (request.drain() != null) {
+                throw ApiException.badRequest("only a transfer accepts 'drain'");
+            }
+            String node = request.node();
             return change(call, action + (node == null ? "" : " " + node), () -> change.accept(node));
         });
     }

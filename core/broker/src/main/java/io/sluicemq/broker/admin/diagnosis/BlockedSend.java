@@ -30,7 +30,8 @@ public record BlockedSend(ClientApplication application, String connection, Stri
             case FULL_ADDRESS, ALARM, RATE_LIMIT, INPUT_MEMORY, JOURNAL_CAPACITY, JOURNAL_SYNC, JOURNAL_READ,
                     REPLICATION ->
                 true;
-            case HANDSHAKE, PENDING_REQUESTS, CONGESTION, YIELDING, THROTTLED, DISPATCH_RATE, CONVERSION, OUTPUT ->
+            case HANDSHAKE, PENDING_REQUESTS, CONGESTION, YIELDING, THROTTLED, DISPATCH_RATE, CONVERSION, OUTPUT,
+                    MAINTENANCE ->
                 false;
         };
     }

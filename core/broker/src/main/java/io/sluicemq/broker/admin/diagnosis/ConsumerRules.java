@@ -86,6 +86,10 @@ final class ConsumerRules {
         if (queue.is(State.PAUSED)) {
             return new DiagnosisBuilder(IncidentCause.PAUSED, "an operator has paused the deliveries", List.of(),
                     Remedies.resume(queue));
+        } else if (queue.is(State.DRAINING)) {
+            return new DiagnosisBuilder(IncidentCause.PAUSED,
+                    "the drain before a planned close has stopped the deliveries for at most limits.drain-timeout",
+                    List.of());
         } else if (queue.consumers().dispatchRate() > 0) {
             return new DiagnosisBuilder(IncidentCause.RATE_LIMIT,
                     "max-dispatch-rate allows " + DiagnosisFormat.rate(queue.consumers().dispatchRate()), List.of(),

@@ -11,6 +11,7 @@ import io.sluicemq.broker.checkpoint.CheckpointCoordinator;
 import io.sluicemq.broker.host.VirtualHost;
 import io.sluicemq.broker.journal.TopologyRecord;
 import io.sluicemq.broker.recovery.JournalReplayer;
+import io.sluicemq.broker.session.MaintenanceDrain;
 import io.sluicemq.store.Journal;
 import io.sluicemq.store.SegmentPin;
 import java.io.IOException;
@@ -25,12 +26,13 @@ import java.util.function.Supplier;
  * Checks the state of a copy and runs the steps of each operation on it. Immutable.
  *
  * @param install adds a virtual host with the contents of an import
+ * @param drain starts the drain of a virtual host's connections
  * @param closeRefusedSessions asks the sessions of frozen virtual hosts to close
  */
 public record HostMoves(Map<String, VirtualHost> hosts, Journal journal, CheckpointCoordinator checkpoints,
         BackgroundWorker worker, BiFunction<String, HostImport.Installer, HostImport> newImport,
         BiFunction<TopologyRecord.HostPlaced, JournalReplayer, CompletableFuture<VirtualHost>> install,
-        Supplier<CompletableFuture<Void>> closeRefusedSessions,
+        Function<String, MaintenanceDrain> drain, Supplier<CompletableFuture<Void>> closeRefusedSessions,
         Function<String, CompletableFuture<Void>> deleteHost) implements VirtualHostStore {
 
     @Override
@@ -59,9 +61,18 @@ public record HostMoves(Map<String, VirtualHost> hosts, Journal journal, Checkpo
 
     @Override
     public CompletableFuture<Void> freeze(String name, long move) {
-        return on(name,
-                host -> HostPlacement.of(host).update(now -> new VirtualHostCopy(State.FROZEN, now.epoch(), move))
-                        .thenCompose(_ -> closeRefusedSessions.get()));
+        return on(name, host -> {
+            MaintenanceDrain clients = drain.apply(name);
+            return clients.finished().thenCompose(_ -> clients.stopReading())
+                    .thenCompose(_ -> HostPlacement.of(host)
+                            .update(now -> new VirtualHostCopy(State.FROZEN, now.epoch(), move)))
+                    .thenCompose(_ -> closeRefusedSessions.get())
+                    .whenComplete((_, error) -> {
+                        if (error != null) {
+                            clients.end();
+                        }
+                    });
+        });
     }
 
     @Override

@@ -249,6 +249,7 @@ public final class SessionFlow implements ConnectionPermit.Session, InputBudget.
         int loop = storage.loop().index();
         return switch (reason) {
             case HANDSHAKE -> "the login";
+            case MAINTENANCE -> "the drain before a planned close";
             case PENDING_REQUESTS -> "an earlier request of the same connection";
             case OUTPUT -> "the client, which does not read its socket";
             case CONGESTION -> storage.journalBackpressure().isBehind()

@@ -683,6 +683,7 @@ public final class Dispatcher {
     public void onSettled(QueueEntry entry) {
         onConsumerChanged();
         consumerMemory.onSettled(entry.assignedConsumer(), entry.queuedMessage());
+        entry.assignedConsumer().reportToDrains(queue.loop());
     }
 
     /** See {@link ConsumerMemoryTracker#failStalledConsumers}. */

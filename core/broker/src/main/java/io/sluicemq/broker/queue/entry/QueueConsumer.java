@@ -16,6 +16,7 @@ import io.sluicemq.broker.observe.client.Intervention;
 import io.sluicemq.broker.observe.client.ObservedClient;
 import io.sluicemq.broker.routing.matching.SearchKey;
 import io.sluicemq.broker.settings.options.ArgumentValidator;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
@@ -35,6 +36,12 @@ public class QueueConsumer {
 
         /** The consumer has ended, and no unacknowledged delivery refers to it any more. */
         void onReleased();
+    }
+
+    /** Waits for the acknowledgements of consumers before their connections are closed. */
+    public interface Drain {
+        /** Called on the queue's loop after each settlement of a consumer. */
+        void onSettled(QueueConsumer consumer, Loop queueLoop);
     }
 
     /** Maximum bytes in flight between a queue and one consumer's socket. */
@@ -109,6 +116,8 @@ public class QueueConsumer {
     private ConsumerHandle.PauseReason paused = ConsumerHandle.PauseReason.NONE;
     /** Whether an operator has paused the queue. */
     private boolean queuePaused;
+    /** Null unless it receives nothing because its connection is about to be closed. */
+    private @Nullable List<Drain> drains;
     private boolean superseded;
     private boolean ended;
     private @Nullable Owner owner;
@@ -640,7 +649,7 @@ public class QueueConsumer {
 
     /** Like {@link #canTake}, ignoring the window and shared credit. */
     public boolean hasDemand() {
-        return !ended && paused == ConsumerHandle.PauseReason.NONE && !queuePaused && !superseded
+        return !ended && paused == ConsumerHandle.PauseReason.NONE && !isQueuePaused() && !superseded
                 && credit > 0 && delivered < limit && running() < maxPrefetch
                 && (allowance == null || !allowance.isExhausted() || unsettled == 0)
                 && (prefetchWindow == null || prefetchable(prefetchWindow, 1) > 0);
@@ -657,8 +666,9 @@ public class QueueConsumer {
 
     /** Returns whether the client has credit for a message that its {@link #allowance} withholds. */
     public boolean awaitsAllowance() {
-        return !ended && paused == ConsumerHandle.PauseReason.NONE && !queuePaused && credit > 0 && delivered < limit
-                && allowance != null && allowance.isExhausted() && unsettled > 0 && running() < maxPrefetch;
+        return !ended && paused == ConsumerHandle.PauseReason.NONE && !isQueuePaused() && credit > 0
+                && delivered < limit && allowance != null && allowance.isExhausted() && unsettled > 0
+                && running() < maxPrefetch;
     }
 
     /** A client that asks for a single message does not prefetch it. */
@@ -821,7 +831,7 @@ public class QueueConsumer {
     /** Returns whether its client or an operator has stopped deliveries. */
     public boolean isStopped() {
         return paused == ConsumerHandle.PauseReason.REQUESTED || (stoppedByLimit && !isClientBufferFull())
-                || queuePaused;
+                || isQueuePaused();
     }
 
     /** Stops the deliveries to a single active consumer while one with a higher priority waits to take over. */
@@ -833,8 +843,35 @@ public class QueueConsumer {
         return superseded;
     }
 
+    /** Returns whether an operator or a drain has stopped its deliveries. */
     public boolean isQueuePaused() {
-        return queuePaused;
+        return queuePaused || drains != null;
+    }
+
+    /** Stops its deliveries until each drain has {@linkplain #endDrain ended}. */
+    public void beginDrain(Drain drain) {
+        drains = drains == null ? new ArrayList<>(1) : drains;
+        drains.add(drain);
+        if (listener != null) {
+            listener.onStopped(false);
+        }
+    }
+
+    public void endDrain(Drain drain) {
+        if (drains != null && drains.remove(drain) && drains.isEmpty()) {
+            drains = null;
+        }
+    }
+
+    public boolean isDraining() {
+        return drains != null;
+    }
+
+    /** Call after {@link #onSettled}. */
+    public void reportToDrains(Loop queueLoop) {
+        for (int i = 0; drains != null && i < drains.size(); i++) {
+            drains.get(i).onSettled(this, queueLoop);
+        }
     }
 
     public boolean isClientBufferFull() {

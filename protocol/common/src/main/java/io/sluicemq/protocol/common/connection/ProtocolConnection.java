@@ -525,6 +525,20 @@ public abstract class ProtocolConnection implements ProtocolEngine, SessionListe
     }
 
     @Override
+    public final String relayNode() {
+        return transport.entryPoint().node();
+    }
+
+    @Override
+    public final void onDrained(boolean drained) {
+        if (drained) {
+            pauses.add(WaitReason.MAINTENANCE);
+        } else {
+            pauses.remove(WaitReason.MAINTENANCE);
+        }
+    }
+
+    @Override
     public final void shutdown(String reason) {
         shutDown = true;
         if (running()) {

@@ -13,17 +13,27 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Runs a task on SIGHUP. The JDK has no supported signal API, so this uses {@code sun.misc} by reflection: on a JDK
+ * Runs a task on a signal. The JDK has no supported signal API, so this uses {@code sun.misc} by reflection: on a JDK
  * without it, only the signal is unavailable.
  */
-public final class SighupHandler {
+public final class SignalHandler {
 
-    private static final Logger LOG = LoggerFactory.getLogger(SighupHandler.class);
+    private static final Logger LOG = LoggerFactory.getLogger(SignalHandler.class);
 
-    private SighupHandler() {}
+    private SignalHandler() {}
 
-    /** @param task runs on a new thread for each signal */
-    public static void install(Runnable task) {
+    /** @param task runs on a new thread for each SIGHUP */
+    public static void onHangup(Runnable task) {
+        install("HUP", task);
+    }
+
+    /** Replaces the JVM's handlers of SIGTERM and SIGINT. Call only after one of them has started the shutdown. */
+    static void onTermination(Runnable task) {
+        install("TERM", task);
+        install("INT", task);
+    }
+
+    private static void install(String name, Runnable task) {
         try {
             Class<?> signal = Class.forName("sun.misc.Signal");
             Class<?> handler = Class.forName("sun.misc.SignalHandler");
@@ -35,16 +45,16 @@ public final class SighupHandler {
                         task.run();
                         return null;
                     });
-            Object hangup = signal.getConstructor(String.class).newInstance("HUP");
+            Object handled = signal.getConstructor(String.class).newInstance(name);
             Method handle = signal.getMethod("handle", signal, handler);
             // The JVM installs no handler for a signal that its parent ignored, as nohup does.
-            if (handler.getField("SIG_IGN").get(null).equals(handle.invoke(null, hangup, toTask))) {
-                stopIgnoring((int) signal.getMethod("getNumber").invoke(hangup));
-                handle.invoke(null, hangup, toTask);
+            if (handler.getField("SIG_IGN").get(null).equals(handle.invoke(null, handled, toTask))) {
+                stopIgnoring((int) signal.getMethod("getNumber").invoke(handled));
+                handle.invoke(null, handled, toTask);
             }
         } catch (ReflectiveOperationException e) {
-            // The platform has no SIGHUP, or the JVM was started with -Xrs.
-            LOG.debug("Cannot install the SIGHUP handler", e);
+            // The platform lacks the signal, or the JVM was started with -Xrs.
+            LOG.debug("Cannot install the handler of SIG{}", name, e);
         }
     }
 

@@ -1,0 +1,135 @@
+package io.sluicemq.interop.cluster;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
+
+import com.rabbitmq.client.Channel;
+import io.sluicemq.harness.BrokerProcess;
+import io.sluicemq.harness.EmbeddedCluster;
+import io.sluicemq.harness.JmsLibrary;
+import io.sluicemq.harness.RealClients;
+import io.sluicemq.interop.lab.WhyCommand;
+import io.sluicemq.server.InternalBroker;
+import io.sluicemq.testkit.TestDeadline;
+import jakarta.jms.Connection;
+import jakarta.jms.JMSException;
+import jakarta.jms.Session;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.TimeUnit;
+import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
+
+/** A planned close waits for the jobs that workers hold. The timeout is beyond the deadline, so it ends no wait. */
+@Tag("full")
+class PlannedCloseTest {
+
+    private static final List<String> NODES = List.of("a", "b", "c");
+    private static final List<JmsLibrary> LIBRARIES =
+            List.of(JmsLibrary.AMQP010, JmsLibrary.AMQP10, JmsLibrary.CORE, JmsLibrary.OPENWIRE);
+
+    private static EmbeddedCluster cluster;
+
+    @BeforeAll
+    static void start(@TempDir Path directory) throws Exception {
+        cluster = new EmbeddedCluster(directory, "a", "b", "c");
+        cluster.rootKeys = "limits: {drain-timeout: 1h}";
+        cluster.startAll();
+    }
+
+    @AfterAll
+    static void stop() {
+        cluster.close();
+    }
+
+    private static void awaitFollowersOf(String leader) {
+        await().until(() -> NODES.stream().allMatch(
+                node -> leader.equals(cluster.admin(node).status().leader()) && cluster.acceptsConnections(node)));
+    }
+
+    /** The clients use the follower b, and the leader is a. */
+    @ParameterizedTest
+    @ValueSource(strings = {"transfer", "a", "b"})
+    void shouldRepeatNoJobOfAnyProtocol(String action) throws Exception {
+        cluster.lead("a");
+        awaitFollowersOf("a");
+        String jobs = "jobs-" + action;
+        Channel producer = cluster.connect("b").createChannel();
+        producer.confirmSelect();
+        EmbeddedCluster.publish(producer, jobs, "running");
+        EmbeddedCluster.publish(producer, jobs, "waiting");
+        Channel worker = cluster.connect("b").createChannel();
+        long tag = worker.basicGet(jobs, false).getEnvelope().getDeliveryTag();
+        List<Session> transactions = new ArrayList<>();
+        for (JmsLibrary library : LIBRARIES) {
+            EmbeddedCluster.publish(producer, library + "-" + action, "running");
+            transactions.add(receiveInTransaction(library, library + "-" + action));
+        }
+
+        InternalBroker leader = cluster.node("a");
+        CompletableFuture<Void> closed = CompletableFuture.runAsync(action.equals("transfer")
+                ? () -> cluster.admin("a").transfer("c")
+                : () -> cluster.node(action).drainAndStop(new CompletableFuture<>()), Thread.ofPlatform()::start);
+        await().until(() -> WhyCommand.waits(leader).containsKey("maintenance"));
+        EmbeddedCluster.publish(producer, jobs, "during the drain");
+        for (Session transaction : transactions) {
+            transaction.commit();
+        }
+        assertThat(closed).isNotDone();
+        worker.basicAck(tag, false);
+        closed.get(TestDeadline.MILLIS, TimeUnit.MILLISECONDS);
+
+        String successor = action.equals("b") ? "a" : cluster.awaitSuccessor("a");
+        if (!action.equals("transfer")) {
+            cluster.start(action);
+        }
+        awaitFollowersOf(successor);
+        Channel channel = cluster.connect(successor).createChannel();
+        assertThat(EmbeddedCluster.drain(channel, jobs)).containsExactly("waiting", "during the drain");
+        for (JmsLibrary library : LIBRARIES) {
+            assertThat(EmbeddedCluster.drain(channel, library + "-" + action)).as(library.name()).isEmpty();
+        }
+    }
+
+    private static Session receiveInTransaction(JmsLibrary library, String queue) throws Exception {
+        Connection connection = library.connect(cluster.port("b"), false);
+        cluster.closing(() -> {
+            try {
+                connection.close();
+            } catch (JMSException | RuntimeException _) {
+                // The broker has closed the connection, which some clients report here.
+            }
+        });
+        Session session = connection.createSession(true, Session.SESSION_TRANSACTED);
+        assertThat(session.createConsumer(library.queue(session, queue)).receive(TestDeadline.MILLIS)).isNotNull();
+        return session;
+    }
+
+    @Test
+    void shouldSkipTheWaitOnASecondSignal(@TempDir Path directory) throws Exception {
+        try (BrokerProcess broker = BrokerProcess.serve(directory.resolve("log"), "--data",
+                directory.resolve("data").toString(), "--set", "limits.drain-timeout=1h")) {
+            var factory = RealClients.rabbitMq(broker);
+            factory.setAutomaticRecoveryEnabled(false);
+            Channel channel = factory.newConnection().createChannel();
+            channel.confirmSelect();
+            EmbeddedCluster.publish(channel, "jobs", "hung");
+            assertThat(channel.basicGet("jobs", false)).isNotNull();
+
+            broker.jvm().signal("TERM");
+            await().until(() -> broker.jvm().log().contains("SMQ1010"));
+            assertThat(broker.isAlive()).isTrue();
+            broker.jvm().signal("TERM");
+
+            assertThat(broker.jvm().exitCode()).isZero();
+            assertThat(broker.jvm().log()).contains("SMQ1012", "holds 1 of queue 'jobs'");
+        }
+    }
+}
