@@ -58,7 +58,7 @@ final class KernelSendQueue {
 
     void onWritten(int writtenBytes) {
         unsampledBytes += writtenBytes;
-        if (unsampledBytes >= Math.min(OutputBuffer.CHUNK_BYTES, budget.kernelWindowBytes())) {
+        if (unsampledBytes >= budget.unsampledKernelBytes()) {
             sample();
         }
         startTimer();

@@ -1,6 +1,7 @@
 package io.sluicemq.transport;
 
 import io.netty.util.internal.PlatformDependent;
+import io.sluicemq.api.transport.TransportConnection;
 import io.sluicemq.base.LogEvent;
 import io.sluicemq.base.LogRateLimiter;
 import io.sluicemq.base.resource.ConnectionTable;
@@ -39,8 +40,6 @@ public final class SocketBudget {
     /** The handshakes on the forward port have a table of their own, which no client's login can fill. */
     private static final int NODE_HANDSHAKES = 64;
     private static final int NODE_HANDSHAKE_BYTES = 2 << 20;
-
-    private static final int MIN_WINDOW_BYTES = 4 << 10;
 
     /** The interval between the checks of whether a socket that holds buffers has stalled. */
     static final long STALL_NANOS = TimeUnit.SECONDS.toNanos(2);
@@ -177,13 +176,19 @@ public final class SocketBudget {
     }
 
     private int windowOf(long freeBytes) {
-        return Math.clamp(freeBytes / (4L * sockets.get() + 1), MIN_WINDOW_BYTES, Integer.MAX_VALUE);
+        return Math.clamp(freeBytes / (4L * sockets.get() + 1), TransportConnection.MIN_WINDOW_BYTES,
+                Integer.MAX_VALUE);
     }
 
     /** Like {@link #windowBytes}, for a {@link KernelSendQueue}. */
     int kernelWindowBytes() {
         long used = kernelBytes.get();
         return used < limits.kernelBytes() / 4 ? Integer.MAX_VALUE : windowOf(limits.kernelBytes() - used);
+    }
+
+    /** Returns how much a socket may write before its {@link KernelSendQueue} is measured: a quarter of the rest for all. */
+    int unsampledKernelBytes() {
+        return Math.min(OutputBuffer.CHUNK_BYTES, windowOf(limits.kernelBytes() - kernelBytes.get()));
     }
 
     /** Returns the part of the bytes that fits. A negative amount is released. */

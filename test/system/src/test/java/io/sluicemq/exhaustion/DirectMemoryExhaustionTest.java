@@ -21,6 +21,9 @@ import org.junit.jupiter.api.Test;
 /** Subscribers stop reading, while another subscriber of the same user and topic continues. */
 class DirectMemoryExhaustionTest {
 
+    /** Only a body is sent in parts, so each socket needs room for this whole name. */
+    private static final String LONG_TOPIC = "news/" + "x".repeat(60_000);
+
     private static ExhaustedBroker start(int directMebibytes) throws Exception {
         return ExhaustedBroker.start(
                 BrokerProcess.probed(256).jvmOptions("-XX:MaxDirectMemorySize=" + directMebibytes + "m"), "");
@@ -68,7 +71,7 @@ class DirectMemoryExhaustionTest {
         try (ExhaustedBroker broker = start(32)) {
             try (StalledSockets stalled = new StalledSockets()) {
                 subscribe(broker.port(), stalled, 300);
-                publishAndReceive(broker, 120_000);
+                publishAndReceive(broker, LONG_TOPIC, 60_000);
 
                 assertThat(broker.process().log()).as("the healthy subscriber has not waited for a timeout")
                         .noneMatch(line -> line.contains("SMQ2008"));
@@ -89,7 +92,7 @@ class DirectMemoryExhaustionTest {
             subscribe(broker.port(), slow, 300);
             publisher.connect("publisher", true, "", null, "guest", "guest");
             for (int i = 0; i < 8; i++) {
-                publisher.publish("news", 0, 0, "", new byte[120_000]);
+                publisher.publish(LONG_TOPIC, 0, 0, "", new byte[60_000]);
             }
 
             // The observation outlasts the timeout for a client that has stopped reading.
@@ -125,27 +128,31 @@ class DirectMemoryExhaustionTest {
             boolean mqtt = i % 2 == 0;
             String request = mqtt
                     ? packet(0x10, "MQTT", (byte) 4, (byte) 0xC2, 0, "stalled" + i, GREEDY, GREEDY)
-                            + packet(0x82, 1, "news", (byte) 0)
-                    : "CONNECT\nlogin:greedy\npasscode:greedy\n\n\0SUBSCRIBE\ndestination:/topic/news\nreceipt:1\n\n\0";
+                            + packet(0x82, 1, "news/#", (byte) 0)
+                    : "CONNECT\nlogin:greedy\npasscode:greedy\n\n\0SUBSCRIBE\ndestination:/topic/news.#\nreceipt:1\n\n\0";
             StalledSockets.readThrough(
                     stalled.open(port, i % 4 < 2 ? request : StalledSockets.inWebSocket(request)),
                     mqtt ? packet(0x90, 1, (byte) 0) : "RECEIPT");
         }
     }
 
-    private static String packet(int first, Object... fields) {
+    static String packet(int first, Object... fields) {
         return new String(RawMqttClient.encode(first, fields), ISO_8859_1);
     }
 
     /** Sends more than the kernel and the broker buffer for one subscriber. */
     static void publishAndReceive(ExhaustedBroker broker, int messageBytes) throws IOException {
+        publishAndReceive(broker, "news", messageBytes);
+    }
+
+    private static void publishAndReceive(ExhaustedBroker broker, String topic, int messageBytes) throws IOException {
         try (RawMqttClient publisher = new RawMqttClient(broker.port(), 4, TestDeadline.DURATION);
                 RawMqttClient healthy = new RawMqttClient(broker.port(), 4, TestDeadline.DURATION)) {
             publisher.connect("publisher", true, "", null, "guest", "guest");
             healthy.connect("healthy", true, "", null, GREEDY, GREEDY);
-            healthy.subscribe("news", 0, "");
+            healthy.subscribe("news/#", 0, "");
             for (int sent = 0; sent < 1_000_000; sent += messageBytes) {
-                publisher.publish("news", 0, 0, "", new byte[messageBytes]);
+                publisher.publish(topic, 0, 0, "", new byte[messageBytes]);
                 assertThat(healthy.expect(RawMqttClient.PUBLISH).body()).hasSize(messageBytes);
             }
         }

@@ -1,12 +1,17 @@
 package io.sluicemq.exhaustion;
 
 import static java.nio.charset.StandardCharsets.ISO_8859_1;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
 
 import io.sluicemq.testkit.TestDeadline;
 import java.io.IOException;
+import java.io.InputStream;
 import java.net.InetSocketAddress;
 import java.net.Socket;
+import java.time.Duration;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.List;
 import javax.net.ssl.SSLContext;
 
@@ -65,6 +70,24 @@ final class StalledSockets implements AutoCloseable {
         for (Socket socket : sockets) {
             socket.getInputStream().skipNBytes(socket.getInputStream().available());
         }
+    }
+
+    /** Reads all sockets in turn, and fails unless each receives so many bytes. */
+    void receiveOnEach(long bytes) throws IOException {
+        long[] missing = new long[sockets.size()];
+        Arrays.fill(missing, bytes);
+        byte[] buffer = new byte[1 << 16];
+        await().atMost(TestDeadline.DURATION).pollInSameThread().pollInterval(Duration.ofMillis(1))
+                .untilAsserted(() -> {
+                    for (int i = 0; i < missing.length; i++) {
+                        InputStream in = sockets.get(i).getInputStream();
+                        while (missing[i] > 0 && in.available() > 0) {
+                            missing[i] -= in.read(buffer);
+                        }
+                    }
+                    assertThat(Arrays.stream(missing).filter(each -> each > 0).count()).as("incomplete sockets")
+                            .isZero();
+                });
     }
 
     @Override

@@ -17,8 +17,12 @@ public interface RetainedMessages {
      * Messages in the order of their routing keys. The receiver must release their bodies.
      *
      * @param next the key from which to continue; null at the end
+     * @param hold the memory that was reserved for the messages. The receiver must release it when they have left the
+     *     heap. While other clients wait for that memory, the broker closes a receiver that does not read.
      */
-    record Batch(List<Message> messages, @Nullable String next) {}
+    record Batch(List<Message> messages, @Nullable String next, OutputHold hold) {
+        public static final Batch END = new Batch(List.of(), null, OutputHold.NONE);
+    }
 
     /**
      * The messages that were retained when a subscription began. Each later change reaches the subscription's queue
@@ -32,10 +36,13 @@ public interface RetainedMessages {
         boolean follows(Delivery delivery);
 
         /**
-         * Reads the next messages; there are none if the user may not subscribe. Fails with
-         * {@link BrokerError.Overloaded} if topology memory could not keep a replaced message.
+         * Reads the next messages, once there is memory for them; there are none if the user may not subscribe. Fails
+         * with {@link BrokerError.Overloaded} if topology memory could not keep a replaced message.
+         *
+         * @param maxMessages how many the client accepts without an acknowledgement, at least 1. Only a batch that is
+         *     too small for a reservation has more.
          */
-        void read(Callback<Batch> callback);
+        void read(int maxMessages, Callback<Batch> callback);
 
         void close();
     }

@@ -31,7 +31,9 @@ public interface TransportConnection {
         return false;
     }
 
-    /** Returns the most bytes to write at once, where the protocol can choose. It is at least 4 KiB. */
+    int MIN_WINDOW_BYTES = 4 << 10;
+
+    /** Returns the most bytes to write at once, where the protocol can choose: at least {@link #MIN_WINDOW_BYTES}. */
     default int outputWindowBytes() {
         return Integer.MAX_VALUE;
     }

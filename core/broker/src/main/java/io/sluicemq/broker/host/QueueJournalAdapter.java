@@ -308,8 +308,13 @@ final class QueueJournalAdapter implements QueueJournal {
         }
     }
 
-    /** Returns the part of the messages' size that a read brings into memory. */
-    private long withoutChunks(long[] positions, int count, long sizeBytes) {
+    @Override
+    public void readAdmitted(long[] positions, int count, long bytes, MessageReadCallback batch) {
+        startRead(positions, count, bytes, false, batch);
+    }
+
+    @Override
+    public long withoutChunks(long[] positions, int count, long sizeBytes) {
         long bytes = sizeBytes;
         for (int i = 0; i < count && sizeBytes / count >= OutputHold.MIN_BYTES; i++) {
             if (storage.journal().chunks().referencedBy(positions[i]) instanceof ChunkSequence sequence) {

@@ -20,10 +20,12 @@ import io.sluicemq.broker.engine.TestBroker.TestConsumer;
 import io.sluicemq.broker.settings.AddressFullPolicy;
 import io.sluicemq.broker.settings.AddressRule;
 import io.sluicemq.broker.settings.AddressSettings;
+import io.sluicemq.testkit.ExceedsLimit;
 import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
@@ -58,7 +60,8 @@ class RetainedMessagesTest {
         List<String> all = new ArrayList<>();
         Batch batch;
         do {
-            batch = client.client.<Batch>asks(snapshot::read).result();
+            batch = client.client.<Batch>asks(reply -> snapshot.read(Integer.MAX_VALUE, reply)).result();
+            client.client.does(batch.hold()::release);
             batch.messages().forEach(
                     each -> all.add(each.routingKey() + "=" + new String(each.body(), StandardCharsets.UTF_8)));
         } while (batch.next() != null);
@@ -106,6 +109,74 @@ class RetainedMessagesTest {
         client = resume(broker, "c");
 
         assertThat(read(open("t.*"))).isEqualTo(expected);
+    }
+
+    /** Half of the message memory holds four messages of 120 kB. */
+    private void retainAndPageOut(int topics, int bytes) {
+        broker = JournaledTestBroker.open(new JournaledTestBroker.Setup(2).withMemory(1 << 20));
+        client = resume(broker, "c");
+        for (int i = 0; i < topics; i++) {
+            retain("t." + i, "x".repeat(bytes));
+        }
+        retain("small", "m");
+        broker = broker.stopAndReopen();
+        client = resume(broker, "c");
+    }
+
+    private RecordingCallback<Batch> startRead(Snapshot snapshot, int maxMessages) {
+        return client.client.asks(reply -> snapshot.read(maxMessages, reply));
+    }
+
+    @ParameterizedTest
+    @ValueSource(ints = {20_000, 120_000})
+    @ExceedsLimit("Unsent retained messages")
+    void shouldReadABatchOnlyWhenItsMemoryIsReserved(int bytes) {
+        retainAndPageOut(40, bytes);
+
+        List<RecordingCallback<Batch>> reads =
+                IntStream.range(0, 40).mapToObj(i -> startRead(open("t." + i), 1)).toList();
+
+        assertThat(reads).filteredOn(each -> each.done).hasSizeBetween(1, (1 << 19) / bytes);
+        assertThat(read(open("small"))).containsExactly("small=m");
+        broker.assertBystanderProceeds();
+        for (RecordingCallback<Batch> next : reads) {
+            assertThat(next.result().messages()).singleElement().returns(bytes, Message::bodyBytes);
+            client.client.does(next.result().hold()::release);
+        }
+        assertThat(broker.messageBytes()).isLessThan(bytes);
+    }
+
+    @Test
+    void shouldShareOneCopyOfAPagedMessageUntilItsLastSubscriberHasIt() {
+        retainAndPageOut(1, 120_000);
+
+        List<Batch> batches = IntStream.range(0, 40).mapToObj(_ -> startRead(open("t.0"), 1).result()).toList();
+
+        Message first = batches.getFirst().messages().getFirst();
+        assertThat(batches).allMatch(each -> each.messages().getFirst() == first);
+        assertThat(broker.messageBytes()).isBetween(120_000L, 200_000L);
+        batches.forEach(each -> client.client.does(each.hold()::release));
+        assertThat(startRead(open("t.0"), 1).result().messages().getFirst()).isNotSameAs(first);
+    }
+
+    @Test
+    void shouldEndTheWaitForMemoryWhenTheSnapshotIsClosed() {
+        retainAndPageOut(5, 120_000);
+        IntStream.range(0, 4).forEach(i -> startRead(open("t." + i), 1).result());
+        Snapshot snapshot = open("t.4");
+        RecordingCallback<Batch> waiting = startRead(snapshot, 1);
+        assertThat(waiting.done).isFalse();
+
+        client.client.does(snapshot::close);
+
+        assertThat(waiting.result().messages()).isEmpty();
+    }
+
+    @Test
+    void shouldReserveNoMoreMessagesThanTheClientAccepts() {
+        retainAndPageOut(9, 3000);
+
+        assertThat(startRead(open("t.*"), 2).result().messages()).hasSize(2);
     }
 
     @Test

@@ -20,7 +20,6 @@ import io.sluicemq.protocol.amqp010.message.TransferContent;
 import io.sluicemq.protocol.common.ClientError;
 import io.sluicemq.protocol.common.connection.CommandQueue;
 import io.sluicemq.protocol.common.connection.ConnectionReport;
-import io.sluicemq.protocol.common.connection.FramedBody;
 import io.sluicemq.protocol.common.connection.InboundFlowControl;
 import io.sluicemq.protocol.common.connection.ProtocolChannel;
 import io.sluicemq.protocol.common.connection.ProtocolConnection;
@@ -367,7 +366,7 @@ final class Amqp010Session implements ProtocolChannel, CommandQueue.Handler<Sess
         Body.Data body = content.body();
         frames.write(out, SegmentFrames.COMMAND, SegmentFrames.FIRST_SEGMENT, command);
         frames.write(out, SegmentFrames.HEADER, 0, content.header());
-        if (FramedBody.isLarge(content.chunks(), body)) {
+        if (connection.sendsInParts(content.chunks(), body)) {
             connection.write(frames.largeBody(), content.chunks(), body);
         } else {
             frames.write(out, SegmentFrames.BODY, SegmentFrames.LAST_SEGMENT, body.bytes(), body.from(), body.length());

@@ -464,7 +464,7 @@ final class ChannelConsumeHandler {
                 delivery.redelivered(),
                 connection.strings().of(message.exchange()),
                 connection.strings().of(routingKey(message, converted)));
-        writeContent(header, message, converted);
+        writeContent(header, message, converted, true);
     }
 
     /** Converts a message from another protocol; returns null if no conversion is needed. */
@@ -478,11 +478,12 @@ final class ChannelConsumeHandler {
         return converted == null ? message.routingKey() : PublishDestination.truncate(message.routingKey());
     }
 
-    private void writeContent(byte[] header, Message message, @Nullable ConvertedMessageContent converted) {
+    private void writeContent(byte[] header, Message message, @Nullable ConvertedMessageContent converted,
+            boolean consumed) {
         if (converted == null) {
-            ContentFrameWriter.write(connection, channel.number(), header, message);
+            ContentFrameWriter.write(connection, channel.number(), header, message, consumed);
         } else {
-            converted.write(connection, channel.number());
+            converted.write(connection, channel.number(), consumed);
         }
     }
 
@@ -562,7 +563,7 @@ final class ChannelConsumeHandler {
                 connection.strings().of(message.exchange()),
                 connection.strings().of(routingKey(message, converted)),
                 delivery.remaining());
-        writeContent(header, message, converted);
+        writeContent(header, message, converted, false);
         connection.onLargeResponse();
     }
 

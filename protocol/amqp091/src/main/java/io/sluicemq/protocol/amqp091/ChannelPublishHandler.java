@@ -333,7 +333,7 @@ final class ChannelPublishHandler implements BodyAssembler.Listener {
                 ReplyCode.NO_ROUTE.name(),
                 connection.strings().of(message.exchange()),
                 connection.strings().of(message.routingKey()));
-        ContentFrameWriter.write(connection, channel.number(), message.header(), message);
+        ContentFrameWriter.write(connection, channel.number(), message.header(), message, false);
     }
 
     // ---- confirms

@@ -15,17 +15,22 @@ final class ContentFrameWriter {
     private ContentFrameWriter() {}
 
     /** Writes the body of an AMQP 0-9-1 message. */
-    static void write(Amqp091Connection connection, int channel, byte[] properties, Message message) {
+    static void write(Amqp091Connection connection, int channel, byte[] properties, Message message, boolean consumed) {
         byte[] body = message.bodyPrefix();
-        write(connection, channel, properties, message.chunks(), body, 0, message.bodyBytes());
+        write(connection, channel, properties, message.chunks(), body, 0, message.bodyBytes(), consumed);
     }
 
-    /** Writes a header frame and the frames for the chunks or else {@code body[from, from + bodyLength)}. */
+    /**
+     * Writes a header frame and the frames for the chunks or else {@code body[from, from + bodyLength)}.
+     *
+     * @param consumed whether the content follows a basic.deliver
+     */
     static void write(
             Amqp091Connection connection, int channel, byte[] properties, @Nullable ChunkedBody chunks, byte[] body,
-            int from, int bodyLength) {
+            int from, int bodyLength, boolean consumed) {
         int chunk = Math.min(connection.frameMax() - FrameFormat.OVERHEAD, Math.max(1, bodyLength));
-        boolean chunked = chunks != null || bodyLength >= FramedBody.MIN_BYTES;
+        boolean chunked = chunks != null || bodyLength >= FramedBody.MIN_BYTES
+                || (consumed && connection.exceedsWindow(bodyLength));
         ByteBuf out = connection.out();
         out.ensureWritable(FrameEncoder.contentHeaderLength(properties) + (chunked ? 0 : FrameFormat.OVERHEAD + chunk));
         FrameEncoder.contentHeader(out, channel, bodyLength, properties);

@@ -63,8 +63,8 @@ record ConvertedMessageContent(byte[] header, @Nullable ChunkedBody chunks, Port
         return delivery.expiresAtMillis() == Delivery.NEVER ? null : Long.toString(delivery.expiresAtMillis());
     }
 
-    void write(Amqp091Connection connection, int channel) {
+    void write(Amqp091Connection connection, int channel, boolean consumed) {
         ContentFrameWriter.write(connection, channel, header, chunks, body.bytes(), body.from(),
-                OutgoingBody.length(chunks, body));
+                OutgoingBody.length(chunks, body), consumed);
     }
 }

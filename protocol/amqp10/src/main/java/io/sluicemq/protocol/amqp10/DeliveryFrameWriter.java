@@ -87,7 +87,8 @@ final class DeliveryFrameWriter {
         Amqp10Connection connection = link.connection();
         long remaining = message.length() - position;
         int max = connection.peerFrameMax() - Amqp10FrameWriter.TRANSFER_BYTES;
-        int length = (int) Math.min(message.heapLength() - position, max);
+        int length = (int) Math.min(message.heapLength() - position,
+                Math.min(max, connection.transport().outputWindowBytes()));
         ByteBuffer part = null;
         if (chunks != null && length <= 0) {
             part = chunks.next(max);

@@ -152,7 +152,9 @@ final class CoreConsumer extends CreditedConsumer {
                 connection.session().addresses()::isOwnTemporary);
         long messageId = connection.nextMessageId();
         int count = 1 + Math.max(delivery.deliveryCount(), delivery.redelivered() ? 1 : 0);
-        long bytes = outgoing.write(connection.writer(), session.options.channel(), id, messageId, address, count);
+        long bytes = !outgoing.large() && connection.sendsInParts(null, outgoing.body())
+                ? outgoing.writeInParts(connection, session.options.channel(), id, messageId, address, count)
+                : outgoing.write(connection.writer(), session.options.channel(), id, messageId, address, count);
         if (!PublishDestination.isCacheable(message.routingKey())) {
             routingKey = null;
             address = new byte[] {0};

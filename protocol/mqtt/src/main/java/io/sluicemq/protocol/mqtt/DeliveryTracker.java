@@ -153,6 +153,17 @@ final class DeliveryTracker {
                 && (inFlightWithQos2 < MAX_QOS_2_IN_VERSION_3 || connection.isVersion5()) && !stopped;
     }
 
+    /** Returns how many further messages of at most this QoS the client accepts before it acknowledges one. */
+    int freeQuota(int qos) {
+        int free = qos == 0 ? Integer.MAX_VALUE : (memoryShort ? 1 : quota) - inFlight;
+        return qos < 2 || connection.isVersion5() ? free : Math.min(free, MAX_QOS_2_IN_VERSION_3 - inFlightWithQos2);
+    }
+
+    /** Returns whether a retained message waits here for the journal. */
+    boolean holdsRetained() {
+        return held.stream().anyMatch(each -> each.entry().delivery == null);
+    }
+
     boolean awaitsMessages() {
         return !awaited.isEmpty();
     }
@@ -325,7 +336,7 @@ final class DeliveryTracker {
 
     private void write(Held packet) {
         Body.Data body = packet.body();
-        if (FramedBody.isLarge(packet.message().chunks(), body)) {
+        if (connection.sendsInParts(packet.message().chunks(), body)) {
             connection.write(FramedBody.whole(packet.start(), () -> NO_BYTES), packet.message().chunks(), body);
         } else {
             connection.out().writeBytes(packet.start()).writeBytes(body.bytes(), body.from(), body.length());

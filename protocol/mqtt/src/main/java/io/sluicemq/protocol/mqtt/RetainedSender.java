@@ -3,6 +3,7 @@ package io.sluicemq.protocol.mqtt;
 import io.sluicemq.api.Callback;
 import io.sluicemq.api.consumer.Delivery;
 import io.sluicemq.api.message.Message;
+import io.sluicemq.api.session.OutputHold;
 import io.sluicemq.api.session.ResumableSession;
 import io.sluicemq.api.session.ResumableSession.Subscription;
 import io.sluicemq.api.session.RetainedMessages;
@@ -23,6 +24,9 @@ import org.jspecify.annotations.Nullable;
  * Sends the retained messages of new subscriptions (MQTT 5.0 §3.3.1.3). The session's queue delivers its older
  * messages first and then waits, which keeps the order of each topic. The session stores where an interrupted search
  * must continue, and the messages that were in flight keep their place among the redeliveries (§4.6).
+ *
+ * <p>The sender has one batch at a time, and reads it only when the client can take it. The memory that the broker has
+ * reserved for a batch therefore waits for the socket, and not for acknowledgements.
  */
 @LoopOwned
 final class RetainedSender {
@@ -64,6 +68,9 @@ final class RetainedSender {
     private final LinkedHashMap<String, Search> searches = new LinkedHashMap<>(0);
 
     private final Set<Search> sent = new HashSet<>(0);
+    /** Null unless the latest batch is on the heap. */
+    private @Nullable OutputHold batchHold;
+
     private int inFlightChars;
     private boolean waiting;
     private boolean closed;
@@ -105,14 +112,20 @@ final class RetainedSender {
             search.snapshot.close();
             connection.session().connectionMemory().adjust(-SEARCH_BYTES);
             while (!search.unsent.isEmpty()) {
-                release(search.unsent.removeFirst());
+                search.unsent.removeFirst().releaseBody();
             }
+            releaseSentBatch();
         }
     }
 
-    private void release(Message message) {
-        connection.session().producers().addBufferedBytes(-message.memoryBytes());
-        message.releaseBody();
+    /** Returns false if the latest batch still has messages that were not passed to the connection. */
+    private boolean releaseSentBatch() {
+        if (batchHold instanceof OutputHold hold && (closed
+                || ((isIdle() || searches.firstEntry().getValue().unsent.isEmpty()) && !deliveries.holdsRetained()))) {
+            batchHold = null;
+            connection.releaseWhenSent(hold);
+        }
+        return batchHold == null;
     }
 
     /**
@@ -173,14 +186,9 @@ final class RetainedSender {
             search.awaitsBacklog &= !isResendDue(search);
             if (search.awaitsBacklog) {
                 break;
-            } else if (search.unsent.isEmpty() && search.next != null) {
-                waiting = true;
-                search.snapshot.read(Callback.of(batch -> onFound(search, batch),
-                        error -> connection.fail(ReasonCode.of(connection.recordRefusal(error)),
-                                ClientError.of(error).description())));
-            } else if (search.unsent.isEmpty()) {
+            } else if (search.unsent.isEmpty() && search.next == null) {
                 remove(search.key);
-            } else if (search.resendId != 0
+            } else if (search.resendId != 0 && !search.unsent.isEmpty()
                     && !deliveries.awaitsFirst(MqttMessageFormat.toMqtt(search.unsent.getFirst()).header())) {
                 search.resendId = 0; // this value may be newer than the queued messages
                 search.awaitsBacklog = search.snapshot.hasBacklog();
@@ -189,10 +197,19 @@ final class RetainedSender {
             } else if (!connection.output().isWritable()) {
                 waiting = true;
                 connection.output().whenWritable(this::resumeLater);
-            } else {
+            } else if (!search.unsent.isEmpty()) {
                 send(search, search.unsent.removeFirst());
+            } else if (releaseSentBatch()) {
+                waiting = true;
+                search.snapshot.read(deliveries.freeQuota(search.match.qos()),
+                        Callback.of(batch -> onFound(search, batch),
+                                error -> connection.fail(ReasonCode.of(connection.recordRefusal(error)),
+                                        ClientError.of(error).description())));
+            } else {
+                break;
             }
         }
+        releaseSentBatch();
         return isIdle() || awaitsBacklog();
     }
 
@@ -208,7 +225,7 @@ final class RetainedSender {
             }
         });
         search.unacknowledged.replace(topic, packetId);
-        release(message);
+        message.releaseBody();
     }
 
     private void onFound(Search search, RetainedMessages.Batch batch) {
@@ -217,11 +234,12 @@ final class RetainedSender {
             if (closed || searches.get(search.key) != search || TopicNames.isHidden(message.routingKey(), search.key)) {
                 message.releaseBody();
             } else {
-                connection.session().producers().addBufferedBytes(message.memoryBytes());
                 search.unacknowledged.put(message.routingKey(), 0);
                 search.unsent.add(message);
             }
         }
+        batchHold = batch.hold();
+        releaseSentBatch();
         resumeLater();
     }
 
@@ -244,5 +262,6 @@ final class RetainedSender {
             }
             remove(search.key);
         }
+        releaseSentBatch();
     }
 }

@@ -186,7 +186,7 @@ final class ConsumerSource extends CreditedConsumer {
         if (header.hasContent()) {
             out.int32(length);
         }
-        if (length == 0 || !FramedBody.isLarge(chunks, body)) {
+        if (length == 0 || !connection.sendsInParts(chunks, body)) {
             writeTail(out.raw(body.bytes(), body.from(), body.from() + length), delivery, header);
             buffer.setInt(start, buffer.writerIndex() - start - Integer.BYTES);
         } else {

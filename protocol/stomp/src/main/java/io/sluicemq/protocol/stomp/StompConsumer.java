@@ -194,8 +194,9 @@ final class StompConsumer extends CreditedConsumer {
         boolean hasLength = !converted.header().text() || large || hasZeroByte(body);
         ByteBuf out = connection.out();
         StringBuilder head = head(delivery, id, converted.header(), hasLength ? length : -1);
-        Runnable onWritten = track(delivery, id, length, large);
-        if (large) {
+        boolean inParts = length > 0 && connection.sendsInParts(chunks, body);
+        Runnable onWritten = track(delivery, id, length, inParts);
+        if (inParts) {
             connection.write(FramedBody.whole(head.toString().getBytes(UTF_8), () -> {
                 onWritten.run();
                 return new byte[] {0};
@@ -251,11 +252,11 @@ final class StompConsumer extends CreditedConsumer {
     }
 
     /** Returns the action for the end of the frame. A large body may fail before that, and must then be requeued. */
-    private Runnable track(Delivery delivery, String id, int length, boolean large) {
+    private Runnable track(Delivery delivery, String id, int length, boolean inParts) {
         if (delivery.settled()) {
             return options.mode() == AckMode.AUTO ? () -> {} : this::scheduleUpdate;
         }
-        if (options.mode() == AckMode.AUTO && !large) {
+        if (options.mode() == AckMode.AUTO && !inParts) {
             return () -> connection.settleLater(delivery, Delivery.Outcome.SENT);
         }
         delivery.releaseMessage();

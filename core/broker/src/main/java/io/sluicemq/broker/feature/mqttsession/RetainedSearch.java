@@ -1,7 +1,9 @@
 package io.sluicemq.broker.feature.mqttsession;
 
+import io.sluicemq.api.Callback;
 import io.sluicemq.api.message.ChunkedBody;
 import io.sluicemq.api.message.Message;
+import io.sluicemq.api.session.OutputHold;
 import io.sluicemq.api.session.RetainedMessages.Batch;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.broker.queue.QueueCoordinator;
@@ -9,35 +11,60 @@ import io.sluicemq.broker.queue.context.QueueJournal;
 import io.sluicemq.broker.queue.enqueue.LastValueIndex;
 import io.sluicemq.broker.queue.entry.QueueEntry;
 import io.sluicemq.broker.queue.index.PagedIndex;
+import io.sluicemq.broker.resource.memory.UnsentMessageBudget;
+import io.sluicemq.broker.session.ServerSession;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
-import java.util.function.Consumer;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
-/** Reads one batch of the retained messages that match a binding key. The messages stay in their queue. */
+/**
+ * Reads one batch of the retained messages that match a binding key. The messages stay in their queue.
+ *
+ * <p>The search measures the batch, waits for that much of the {@link UnsentMessageBudget}, and only then collects and
+ * reads the messages. It keeps nothing while it waits.
+ */
 @LoopOwned
 final class RetainedSearch implements QueueJournal.MessageReadCallback {
     private static final int MAX_TOPICS = 2048;
     /** A longer topic counts as several. */
     private static final int CHARS_PER_TOPIC = 256;
     private static final long TOPIC_COST = 64;
+    /** A larger message is a batch of its own. */
     private static final int MAX_BYTES = 32 << 10;
+    /** A connection has one batch at a time, and so small a one counts as a part of the connection. */
+    private static final int MAX_UNRESERVED_BYTES = 2 << 10;
 
-    private record Paged(String topic, long sequence, long position) {}
+    /** @param message null if it must be read from the position */
+    private record Found(String topic, long sequence, @Nullable Message message, long position, long bytes) {}
 
     private final QueueCoordinator queue;
-    private final Consumer<Batch> callback;
+    private final RetainedTopicIndex topics;
+    private final RetainedTopicIndex.TopicCursor cursor;
+    private final ServerSession session;
+    private final int maxMessages;
+    private final Callback<Batch> callback;
+    private final UnsentMessageBudget budget;
     private final List<Message> messages = new ArrayList<>();
-    private final List<Paged> paged = new ArrayList<>();
+    private List<Found> found = List.of();
+    private List<Found> paged = List.of();
     private @Nullable String next;
+    private UnsentMessageBudget.@Nullable PendingRead reservation;
+    private long reservedBytes;
 
-    RetainedSearch(QueueCoordinator queue, Consumer<Batch> callback) {
+    RetainedSearch(QueueCoordinator queue, RetainedTopicIndex topics, RetainedTopicIndex.TopicCursor cursor,
+            ServerSession session, int maxMessages, Callback<Batch> callback) {
         this.queue = queue;
+        this.topics = topics;
+        this.cursor = cursor;
+        this.session = session;
+        this.maxMessages = maxMessages;
         this.callback = callback;
+        this.budget = queue.memory().budget().unsent();
     }
 
     /** Estimates the work of one batch, in bytes examined. */
@@ -45,42 +72,100 @@ final class RetainedSearch implements QueueJournal.MessageReadCallback {
         return Math.min(topics, MAX_TOPICS) * (TOPIC_COST + 2L * key.length());
     }
 
-    void start(TreeMap<Object, LastValueIndex.Value> topics, RetainedTopicIndex.TopicCursor cursor) {
-        long bytes = 0;
-        long examined = 0;
-        for (Map.Entry<Object, LastValueIndex.Value> entry : topics.tailMap(cursor.from).entrySet()) {
-            String topic = (String) entry.getKey();
-            if (!topic.startsWith(cursor.prefix) || (cursor.prefix.equals(cursor.key) && !topic.equals(cursor.key))) {
-                break;
-            } else if (examined >= MAX_TOPICS || bytes >= MAX_BYTES) {
-                next = topic;
-                break;
-            } else if (cursor.valueOf(topic, entry.getValue()) instanceof LastValueIndex.Value value) {
-                bytes += add(topic, value.sequence());
-            }
-            examined += 1 + topic.length() / CHARS_PER_TOPIC;
-        }
-        if (paged.isEmpty()) {
-            onComplete(0, null);
-        } else {
-            queue.journal().read(paged.stream().mapToLong(Paged::position).toArray(), paged.size(), bytes, this);
+    void start() {
+        cursor.examine(this::search);
+    }
+
+    /** Ends the wait for memory, because the cursor is closed. */
+    void abandon() {
+        if (reservation != null) {
+            reservation.abandon();
         }
     }
 
-    /** Returns the memory that the message needs. */
-    private long add(String topic, long sequence) {
+    private void search(TreeMap<Object, LastValueIndex.Value> values) {
+        if (cursor.isClosed() || cursor.failure() != null) {
+            endReservation();
+            if (!Callback.rejectIf(cursor.failure(), callback)) {
+                callback.onSuccess(Batch.END);
+            }
+            return;
+        }
+        List<Found> batch = find(values);
+        long bytes = isShared(batch) ? 0 : bytesOf(batch);
+        if (bytes > reservedBytes + MAX_UNRESERVED_BYTES) {
+            endReservation(); // the batch has grown during the wait
+            reservedBytes = bytes;
+            reservation = budget.admitRead(queue.loop(), session.holder(), bytes, this::start);
+            return;
+        }
+        found = batch;
+        paged = batch.stream().filter(each -> each.message == null).toList();
+        batch.stream().flatMap(each -> Stream.ofNullable(each.message)).forEach(this::onMessage);
+        if (paged.isEmpty()) {
+            onComplete(0, null);
+        } else {
+            queue.journal().readAdmitted(paged.stream().mapToLong(Found::position).toArray(), paged.size(),
+                    bytesOf(paged), this);
+        }
+    }
+
+    private static long bytesOf(List<Found> batch) {
+        return batch.stream().mapToLong(Found::bytes).sum();
+    }
+
+    private boolean isShared(List<Found> batch) {
+        return batch.size() == 1 && topics.sharedCopy(batch.getFirst().sequence) != null;
+    }
+
+    private void endReservation() {
+        if (reservation != null) {
+            budget.onReadCompleted(session.holder(), reservedBytes);
+            reservation = null;
+        }
+    }
+
+    /** Returns the next batch, and sets {@link #next}. */
+    private List<Found> find(TreeMap<Object, LastValueIndex.Value> values) {
+        List<Found> batch = new ArrayList<>();
+        long bytes = 0;
+        long examined = 0;
+        next = null;
+        for (Map.Entry<Object, LastValueIndex.Value> entry : values.tailMap(cursor.from).entrySet()) {
+            String topic = (String) entry.getKey();
+            if (!topic.startsWith(cursor.prefix) || (cursor.prefix.equals(cursor.key) && !topic.equals(cursor.key))) {
+                break;
+            } else if (examined >= MAX_TOPICS) {
+                next = topic;
+                break;
+            } else if (cursor.valueOf(topic, entry.getValue()) instanceof LastValueIndex.Value value
+                    && locate(topic, value.sequence()) instanceof Found message) {
+                bytes += message.bytes;
+                if (!batch.isEmpty() && bytes > (batch.size() < maxMessages ? MAX_BYTES : MAX_UNRESERVED_BYTES)) {
+                    next = topic;
+                    break;
+                }
+                batch.add(message);
+            }
+            examined += 1 + topic.length() / CHARS_PER_TOPIC;
+        }
+        return batch;
+    }
+
+    /** Returns null if the message has left the queue. */
+    private @Nullable Found locate(String topic, long sequence) {
         PagedIndex index = queue.ready().isPaged(0, sequence) ? queue.ready().paged(0) : null;
         Message message = index != null
-                ? index.message(sequence)
+                ? index.message(sequence) instanceof Message pinned ? pinned : topics.sharedCopy(sequence)
                 : queue.ready().find(0, sequence) instanceof QueueEntry entry ? entry.queuedMessage() : null;
         if (message != null) {
-            onMessage(message);
-            return message.memoryBytes();
-        } else if (index != null) {
-            paged.add(new Paged(topic, sequence, PagedIndex.position(index.location(sequence))));
-            return index.bytesToRead(sequence, sequence);
+            return new Found(topic, sequence, message, 0, message.memoryBytes());
+        } else if (index == null) {
+            return null;
         }
-        return 0;
+        long position = PagedIndex.position(index.location(sequence));
+        return new Found(topic, sequence, null, position,
+                queue.journal().withoutChunks(new long[] {position}, 1, index.bytesToRead(sequence, sequence)));
     }
 
     @Override
@@ -99,7 +184,7 @@ final class RetainedSearch implements QueueJournal.MessageReadCallback {
         messages.sort(Comparator.comparing(Message::routingKey));
         if (read < paged.size()) {
             // A read also fails if the message was replaced, or moved by compaction. The next batch starts with it.
-            Paged unread = paged.get(read);
+            Found unread = paged.get(read);
             next = unread.topic();
             while (!messages.isEmpty() && messages.getLast().routingKey().compareTo(unread.topic()) > 0) {
                 messages.removeLast().releaseBody();
@@ -108,6 +193,30 @@ final class RetainedSearch implements QueueJournal.MessageReadCallback {
                 queue.pager().onReadFailed(0, unread.sequence(), failure);
             }
         }
-        callback.accept(new Batch(messages, next));
+        OutputHold hold = hold();
+        endReservation();
+        callback.onSuccess(new Batch(messages, next, hold));
+    }
+
+    /** Replaces the reservation by a hold, which counts a shared copy once. */
+    private OutputHold hold() {
+        long bytes = messages.stream().mapToLong(Message::memoryBytes).sum();
+        if (bytes <= MAX_UNRESERVED_BYTES) {
+            return OutputHold.NONE;
+        }
+        boolean shares = found.size() == 1 && messages.getFirst().chunks() == null;
+        long sequence = found.getFirst().sequence;
+        if (shares) {
+            messages.set(0, topics.share(sequence, messages.getFirst()));
+        }
+        OutputHold hold = budget.holdWithoutWindow(session.holder(), session,
+                shares ? messages.getFirst().body() : new byte[0], bytes);
+        // The release takes the same path as the hold, and therefore cannot overtake it.
+        return () -> session.loop().send(queue.loop(), () -> {
+            if (shares) {
+                topics.unshare(sequence);
+            }
+            hold.release();
+        });
     }
 }

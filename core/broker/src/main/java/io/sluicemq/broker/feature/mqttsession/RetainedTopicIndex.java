@@ -19,6 +19,7 @@ import io.sluicemq.broker.queue.QueueCoordinator;
 import io.sluicemq.broker.queue.enqueue.LastValueIndex;
 import io.sluicemq.broker.resource.container.PublisherCharges;
 import io.sluicemq.broker.routing.collection.PersistentMap;
+import io.sluicemq.broker.session.ServerSession;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Collections;
@@ -51,6 +52,9 @@ final class RetainedTopicIndex extends LastValueIndex implements PublisherCharge
     /** @param value null if the topic had no message */
     private record Pin(@Nullable Value value, RefCount cursors, Holder holder, int bytes) {}
 
+    /** A message that is on the heap for the subscribers that have not received it yet. */
+    private record Unsent(Message message, int batches) {}
+
     private final TreeMap<Object, Value> values;
     private final QueueCoordinator queue;
     /** The searches that wait for the scan, or for the end of a back-off. */
@@ -63,6 +67,9 @@ final class RetainedTopicIndex extends LastValueIndex implements PublisherCharge
 
     private final Map<String, Share> sharesByUser = new HashMap<>(0);
     private final Map<String, List<Pin>> pinsByTopic = new HashMap<>(0);
+
+    /** By sequence number, so that a crowd of subscribers shares one copy of a paged message. */
+    private final Map<Long, Unsent> unsent = new HashMap<>(0);
 
     /** The size of the topics' messages, and of the pinned ones. */
     private final Map<Holder, Long> bytesByHolder = new HashMap<>(0);
@@ -297,6 +304,23 @@ final class RetainedTopicIndex extends LastValueIndex implements PublisherCharge
         pins.clear();
     }
 
+    /** Returns the copy of a message that is in use, or null. */
+    @Nullable
+    Message sharedCopy(long sequence) {
+        return unsent.get(sequence) instanceof Unsent copy ? copy.message : null;
+    }
+
+    /** Returns the copy that all batches use until {@link #unshare}, which is the argument for the first. */
+    Message share(long sequence, Message message) {
+        return unsent.merge(sequence, new Unsent(message, 1),
+                (first, _) -> new Unsent(first.message, first.batches + 1)).message;
+    }
+
+    void unshare(long sequence) {
+        unsent.computeIfPresent(sequence,
+                (_, copy) -> copy.batches == 1 ? null : new Unsent(copy.message, copy.batches - 1));
+    }
+
     /** Opens a snapshot for the queue of a subscriber, once the recovered messages are indexed. */
     void open(String subscriber, String bindingKey, String from, Consumer<TopicCursor> callback) {
         whenIndexed(() -> {
@@ -321,7 +345,9 @@ final class RetainedTopicIndex extends LastValueIndex implements PublisherCharge
         private final String subscriber;
         private final TreeMap<String, Pin> pins = new TreeMap<>();
         private Set<String> inBacklog = Set.of();
+        private boolean closed;
         private @Nullable BrokerError failure;
+        private @Nullable RetainedSearch search;
 
         private TopicCursor(String subscriber, String key, String from) {
             this.key = key;
@@ -351,24 +377,37 @@ final class RetainedTopicIndex extends LastValueIndex implements PublisherCharge
             return pins.get(topic) instanceof Pin pin ? pin.value : latest;
         }
 
-        void read(Callback<Batch> callback) {
+        void read(ServerSession session, int maxMessages, Callback<Batch> callback) {
+            if (closed) {
+                callback.onSuccess(Batch.END);
+                return;
+            }
+            search = new RetainedSearch(queue, RetainedTopicIndex.this, this, session, maxMessages,
+                    Callback.of(batch -> onRead(batch, callback), callback::onFailure));
+            search.start();
+        }
+
+        /** Runs a step that examines the topics, in its turn. */
+        void examine(Consumer<TreeMap<Object, Value>> step) {
             long cost = prefix.equals(key) ? 0 : RetainedSearch.cost(values.size(), key);
             if (cost <= MessageFilter.INLINE_COST || queue.jobs().hasTimeToExamine(cost)) {
-                search(callback);
+                whenIndexed(() -> step.accept(values));
             } else {
-                queue.jobs().execute(() -> search(callback));
+                queue.jobs().execute(() -> whenIndexed(() -> step.accept(values)));
             }
         }
 
-        private void search(Callback<Batch> callback) {
-            whenIndexed(() -> {
-                if (!Callback.rejectIf(failure, callback)) {
-                    new RetainedSearch(queue, batch -> onRead(batch, callback)).start(values, this);
-                }
-            });
+        @Nullable
+        BrokerError failure() {
+            return failure;
+        }
+
+        boolean isClosed() {
+            return closed;
         }
 
         private void onRead(Batch batch, Callback<Batch> callback) {
+            search = null;
             if (batch.next() instanceof String next) {
                 from = next;
                 unpin(pins.headMap(next));
@@ -380,6 +419,10 @@ final class RetainedTopicIndex extends LastValueIndex implements PublisherCharge
 
         /** May be called repeatedly. */
         void close() {
+            closed = true;
+            if (search != null) {
+                search.abandon();
+            }
             cursors.computeIfPresent(subscriber, (_, filters) -> {
                 if (filters.get(key) instanceof Set<TopicCursor> all && all.remove(this) && all.isEmpty()) {
                     filters.remove(key);

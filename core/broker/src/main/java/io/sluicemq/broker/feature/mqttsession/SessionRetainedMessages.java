@@ -77,17 +77,18 @@ record SessionRetainedMessages(ServerSession session) implements RetainedMessage
         }
 
         @Override
-        public void read(Callback<Batch> callback) {
+        public void read(int maxMessages, Callback<Batch> callback) {
             if (ReadableTopics.of(key, owner.session.authorizer()).isEmpty()) {
-                callback.onSuccess(new Batch(List.of(), null));
+                callback.onSuccess(Batch.END);
                 return;
             }
             Callback<Batch> filtered = Callback.of(batch -> callback.onSuccess(readable(batch)), callback::onFailure);
             // A message that another loop routed before the subscription existed may still be in flight.
             owner.session.runOn(store, filtered,
-                    (queue, response) -> store.home().tasks().afterAllLoops(() -> cursor.read(
-                            Callback.of(batch -> response.done(queue.loop(), batch),
-                                    error -> response.failed(queue.loop(), error)))));
+                    (queue, response) -> store.home().tasks()
+                            .afterAllLoops(() -> cursor.read(owner.session, maxMessages,
+                                    Callback.of(batch -> response.done(queue.loop(), batch),
+                                            error -> response.failed(queue.loop(), error)))));
         }
 
         private Batch readable(Batch batch) {
@@ -102,7 +103,7 @@ record SessionRetainedMessages(ServerSession session) implements RetainedMessage
                     message.releaseBody();
                 }
             }
-            return new Batch(allowed, batch.next());
+            return new Batch(allowed, batch.next(), batch.hold());
         }
 
         @Override

@@ -81,6 +81,12 @@ public interface QueueJournal {
     /** Reserves {@code bytes} of message memory, then reads asynchronously; the callback runs on the queue's loop. */
     void read(long[] positions, int count, long bytes, MessageReadCallback callback);
 
+    /** Returns the part of the messages' size that a read brings into memory. */
+    long withoutChunks(long[] positions, int count, long sizeBytes);
+
+    /** Like {@link #read}, for a caller that has already waited for the memory of unsent messages. */
+    void readAdmitted(long[] positions, int count, long bytes, MessageReadCallback callback);
+
     /**
      * Logs a failed read. If the record is corrupt, it also counts the message, which the caller must then remove.
      *

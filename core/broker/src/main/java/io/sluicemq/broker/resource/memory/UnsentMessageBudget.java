@@ -9,13 +9,13 @@ import io.sluicemq.base.LoopOwned;
 import io.sluicemq.base.OneShotTimer;
 import io.sluicemq.base.resource.Holder;
 import io.sluicemq.broker.observe.metrics.LoopCounters;
-import java.util.ArrayDeque;
 import java.util.HashMap;
 import java.util.IdentityHashMap;
 import java.util.LinkedHashMap;
 import java.util.LinkedHashSet;
 import java.util.Map;
 import java.util.SequencedMap;
+import java.util.SequencedSet;
 import java.util.Set;
 import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
@@ -49,11 +49,42 @@ public final class UnsentMessageBudget {
         void checkProgress(boolean continued);
     }
 
-    private record PendingRead(long bytes, Runnable start) {}
+    /** A read that waits for its memory. */
+    public final class PendingRead {
+        private final Holder application;
+        private final long bytes;
+        private final Runnable start;
+
+        private PendingRead(Holder holder, long bytes, Runnable start) {
+            this.application = holder.enclosing(Holder.Kind.APPLICATION);
+            this.bytes = bytes;
+            this.start = start;
+        }
+
+        /** Starts the read out of turn, for a caller that will complete it without reading. Call on any loop. */
+        public void abandon() {
+            home.execute(() -> {
+                SizeClass size = sizeClass(bytes);
+                if (size.waiting.get(application) instanceof Set<PendingRead> reads && reads.remove(this)) {
+                    if (reads.isEmpty()) {
+                        size.waiting.remove(application);
+                    }
+                    start(size);
+                }
+            });
+        }
+
+        private void start(SizeClass size) {
+            size.addUses(application, 1);
+            counters.decrement(Counter.WAITING_READS);
+            size.usedBytes += bytes;
+            start.run();
+        }
+    }
 
     private static final class SizeClass {
         final long maxBytes;
-        final SequencedMap<Holder, ArrayDeque<PendingRead>> waiting = new LinkedHashMap<>();
+        final SequencedMap<Holder, SequencedSet<PendingRead>> waiting = new LinkedHashMap<>();
         /** The number of reads and holds of each application's queues. */
         final Map<Holder, Integer> uses = new HashMap<>();
         long usedBytes;
@@ -113,10 +144,17 @@ public final class UnsentMessageBudget {
      * @param retained whether a queue counts the message in message memory meanwhile
      */
     public OutputHold hold(Holder holder, @Nullable Receiver receiver, byte[] content, long bytes, boolean retained) {
-        if (bytes < OutputHold.MIN_BYTES) {
-            return OutputHold.NONE;
-        }
-        Hold hold = new Hold(receiver, content, bytes, retained);
+        return bytes < OutputHold.MIN_BYTES
+                ? OutputHold.NONE
+                : add(holder, new Hold(receiver, content, bytes, retained));
+    }
+
+    /** Like {@link #hold}, for content of any size that no queue counts and no consumer's window limits. */
+    public OutputHold holdWithoutWindow(Holder holder, Receiver receiver, byte[] content, long bytes) {
+        return add(holder, new Hold(receiver, content, bytes, false));
+    }
+
+    private OutputHold add(Holder holder, Hold hold) {
         home.execute(() -> hold.count(holder, 1));
         return () -> home.execute(() -> hold.count(holder, -1));
     }
@@ -160,13 +198,14 @@ public final class UnsentMessageBudget {
     }
 
     /** Runs {@code start} on {@code here} when the read is admitted. {@link #onReadCompleted} must follow. */
-    public void admitRead(Loop here, Holder queue, long bytes, Runnable start) {
+    public PendingRead admitRead(Loop here, Holder holder, long bytes, Runnable start) {
+        PendingRead read = new PendingRead(holder, bytes, () -> here.execute(start));
         home.execute(() -> {
-            sizeClass(bytes).waiting.computeIfAbsent(queue.enclosing(Holder.Kind.APPLICATION), _ -> new ArrayDeque<>())
-                    .add(new PendingRead(bytes, () -> here.execute(start)));
+            sizeClass(bytes).waiting.computeIfAbsent(read.application, _ -> new LinkedHashSet<>(2)).add(read);
             counters.increment(Counter.WAITING_READS);
             startReads();
         });
+        return read;
     }
 
     /** Call after dispatching the messages that were read, so that their holds are counted first. */
@@ -191,23 +230,20 @@ public final class UnsentMessageBudget {
 
     private void startReads(SizeClass size) {
         while (nextReader(size) instanceof Holder application) {
-            ArrayDeque<PendingRead> reads = requireNonNull(size.waiting.remove(application));
-            PendingRead next = reads.remove();
+            SequencedSet<PendingRead> reads = requireNonNull(size.waiting.remove(application));
+            PendingRead next = reads.removeFirst();
             if (!reads.isEmpty()) {
                 size.waiting.put(application, reads);
             }
-            size.addUses(application, 1);
-            counters.decrement(Counter.WAITING_READS);
             size.checksWithoutRead = 0;
-            size.usedBytes += next.bytes;
-            next.start.run();
+            next.start(size);
         }
     }
 
     private @Nullable Holder nextReader(SizeClass size) {
         boolean first = true;
-        for (Map.Entry<Holder, ArrayDeque<PendingRead>> each : size.waiting.entrySet()) {
-            long excess = size.usedBytes + each.getValue().element().bytes - size.maxBytes;
+        for (Map.Entry<Holder, SequencedSet<PendingRead>> each : size.waiting.entrySet()) {
+            long excess = size.usedBytes + each.getValue().getFirst().bytes - size.maxBytes;
             if (first && (size.usedBytes == 0 || excess <= 0)) {
                 return each.getKey();
             } else if (!size.uses.containsKey(each.getKey())) {

@@ -48,7 +48,12 @@ public final class PacketWriter {
 
     /** Returns the size of the packet in bytes. */
     public int end() {
-        int size = out.writerIndex() - start;
+        return endBefore(0);
+    }
+
+    /** Like {@link #end}, for a packet whose last bytes the caller writes elsewhere. */
+    public int endBefore(int remainingBytes) {
+        int size = out.writerIndex() - start + remainingBytes;
         out.setInt(start, size - Integer.BYTES);
         return size;
     }

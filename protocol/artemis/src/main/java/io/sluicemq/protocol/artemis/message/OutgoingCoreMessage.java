@@ -10,6 +10,7 @@ import io.sluicemq.protocol.artemis.codec.PacketWriter;
 import io.sluicemq.protocol.common.address.JmsDestination;
 import io.sluicemq.protocol.common.connection.FramedBody;
 import io.sluicemq.protocol.common.connection.OutgoingBody;
+import io.sluicemq.protocol.common.connection.ProtocolConnection;
 import io.sluicemq.protocol.common.conversion.ForeignMessageCache;
 import io.sluicemq.protocol.common.jms.JmsRules;
 import java.util.Map;
@@ -111,12 +112,32 @@ public record OutgoingCoreMessage(
             out.begin(PacketType.RECEIVE_LARGE, channel).int64(consumer).int32(deliveryCount);
             return out.int64(OutgoingBody.length(chunks, body)).int64(id).bytes(address).bytes(header).end();
         }
-        boolean hornetQ = dialect == CoreDialect.HORNETQ;
-        int endOfBody = PacketWriter.HEADER_BYTES + (hornetQ ? Integer.BYTES : 0) + body.length();
-        out.begin(PacketType.RECEIVE, channel).int32(endOfBody).bytes(body.bytes(), body.from(), body.length());
-        if (hornetQ) {
-            out.int32(endOfBody + Integer.BYTES + Long.BYTES + address.length + header.length);
+        writeHead(out, channel).bytes(body.bytes(), body.from(), body.length());
+        return writeTail(out, consumer, id, address, deliveryCount).end();
+    }
+
+    /** Like {@link #write}, for a message that is not large. The body follows as the socket drains. */
+    public int writeInParts(
+            ProtocolConnection connection, long channel, long consumer, long id, byte[] address, int deliveryCount) {
+        byte[] tail = writeTail(new PacketWriter(), consumer, id, address, deliveryCount).toBytes();
+        PacketWriter head = writeHead(new PacketWriter(), channel);
+        int size = head.endBefore(body.length() + tail.length);
+        connection.write(FramedBody.whole(head.toBytes(), () -> tail), null, body);
+        return size;
+    }
+
+    private int endOfBody() {
+        return PacketWriter.HEADER_BYTES + (dialect == CoreDialect.HORNETQ ? Integer.BYTES : 0) + body.length();
+    }
+
+    private PacketWriter writeHead(PacketWriter out, long channel) {
+        return out.begin(PacketType.RECEIVE, channel).int32(endOfBody());
+    }
+
+    private PacketWriter writeTail(PacketWriter out, long consumer, long id, byte[] address, int deliveryCount) {
+        if (dialect == CoreDialect.HORNETQ) {
+            out.int32(endOfBody() + Integer.BYTES + Long.BYTES + address.length + header.length);
         }
-        return out.int64(id).bytes(address).bytes(header).int64(consumer).int32(deliveryCount).end();
+        return out.int64(id).bytes(address).bytes(header).int64(consumer).int32(deliveryCount);
     }
 }

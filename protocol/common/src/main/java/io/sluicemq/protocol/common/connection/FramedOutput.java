@@ -5,9 +5,12 @@ import io.netty.buffer.Unpooled;
 import io.sluicemq.api.message.ChunkedBody;
 import io.sluicemq.api.message.PortableMessage.Body;
 import io.sluicemq.api.producer.WaitReason;
+import io.sluicemq.api.session.OutputHold;
 import io.sluicemq.base.LoopOwned;
 import java.nio.ByteBuffer;
 import java.util.ArrayDeque;
+import java.util.ArrayList;
+import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -21,7 +24,13 @@ final class FramedOutput {
     private static final int MAX_HELD_BYTES = 64 * 1024;
     private static final int UNCHARGED_HELD_BYTES = 2048;
 
-    private record Item(FramedBody frames, OutgoingBody body, int length, ByteBuf following, @Nullable TextScan scan) {}
+    private record Item(FramedBody frames, OutgoingBody body, int length, ByteBuf following, @Nullable TextScan scan,
+            List<OutputHold> holds) {
+        void close() {
+            body.close();
+            holds.forEach(OutputHold::release);
+        }
+    }
 
     private final ProtocolConnection connection;
     private final ArrayDeque<Item> items = new ArrayDeque<>(0);
@@ -55,9 +64,17 @@ final class FramedOutput {
             connection.pauses().add(WaitReason.OUTPUT);
         }
         TextScan scan = connection.transport().preservesFrames() ? new TextScan() : null;
-        items.addLast(new Item(frames, body, body.remainingBytes(), Unpooled.buffer(0), scan));
+        items.addLast(new Item(frames, body, body.remainingBytes(), Unpooled.buffer(0), scan, new ArrayList<>(0)));
         connection.output().setHeld(true);
         pump();
+    }
+
+    void releaseWhenSent(OutputHold hold) {
+        if (isHeld()) {
+            items.getLast().holds().add(hold);
+        } else {
+            hold.release();
+        }
     }
 
     /** Returns the buffer for the frames that follow the last body. */
@@ -91,7 +108,7 @@ final class FramedOutput {
                     releaseHeld();
                     connection.onHeldOutputSent();
                 }
-                sent.body().close();
+                sent.close();
             }
         }
     }
@@ -125,7 +142,7 @@ final class FramedOutput {
     /** Drops the held output of a connection that can no longer write. */
     void discard() {
         while (isHeld()) {
-            items.removeFirst().body().close();
+            items.removeFirst().close();
         }
     }
 }

@@ -13,6 +13,7 @@ import io.sluicemq.api.producer.WaitReason;
 import io.sluicemq.api.session.Broker;
 import io.sluicemq.api.session.BrokerSession;
 import io.sluicemq.api.session.ConnectionDetails;
+import io.sluicemq.api.session.OutputHold;
 import io.sluicemq.api.session.Permit;
 import io.sluicemq.api.session.SessionListener;
 import io.sluicemq.api.transport.ConnectionHandover;
@@ -417,6 +418,25 @@ public abstract class ProtocolConnection implements ProtocolEngine, SessionListe
         if (phase != Phase.CLOSED && !muted) {
             framed.add(frames, chunks, data);
         }
+    }
+
+    /**
+     * Returns whether the body of a consumer's delivery must be passed to {@link #write} instead of being copied. While
+     * the memory of sockets is short, that includes a body that exceeds the socket's window, so that a crowd of stalled
+     * consumers shares one copy on the heap. The consumer's window accounts for it there.
+     */
+    public final boolean sendsInParts(@Nullable ChunkedBody chunks, Body.Data data) {
+        return FramedBody.isLarge(chunks, data) || exceedsWindow(data.length());
+    }
+
+    /** Returns whether the socket has no room for a copy of so many bytes; see {@link #sendsInParts}. */
+    public final boolean exceedsWindow(int bytes) {
+        return bytes > TransportConnection.MIN_WINDOW_BYTES && bytes > transport.outputWindowBytes();
+    }
+
+    /** Releases a hold once the bodies that have been passed to {@link #write} are sent or discarded. */
+    public final void releaseWhenSent(OutputHold hold) {
+        framed.releaseWhenSent(hold);
     }
 
     /** The next flush resumes the sources that have waited. */
