@@ -6,6 +6,7 @@ import io.sluicemq.store.disk.DiskFullException;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.ByteBuffer;
+import java.nio.ByteOrder;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
@@ -40,7 +41,11 @@ final class JournalRecovery {
     private @Nullable JournalSegment spare;
     private @Nullable String shortenedFile;
     private long end;
+    /** The position of the seal if {@link #leaveLargerSegments} has written one, and otherwise 0. */
+    private long sealedAt;
     private long scannedBytes;
+    private @Nullable String truncatedFile;
+    private long truncatedOffset;
     private long truncatedBytes;
     private long bytesToErase;
     private long doneBytes;
@@ -294,6 +299,10 @@ final class JournalRecovery {
         }
         end = hole;
         truncatedBytes = leftover.tornBytes();
+        if (truncatedBytes > 0) {
+            truncatedFile = file;
+            truncatedOffset = hole - segment.start;
+        }
         bytesToErase = leftover.bytes();
         progress(segment.end - hole);
     }
@@ -324,8 +333,46 @@ final class JournalRecovery {
         } else {
             makeTailDurable();
             last = extendLastSegment(last());
+            leaveLargerSegments(options.segmentBytes());
         }
         disk.syncDirectory();
+    }
+
+    /**
+     * Continues in a segment of the configured size. The last segment and the spare can be neither compacted nor deleted, so
+     * larger ones could keep a journal full forever after its limit or its disk has become smaller.
+     */
+    private void leaveLargerSegments(int segmentBytes) throws IOException {
+        if (spare != null && spare.sizeBytes() > segmentBytes) {
+            disk.delete(spare.fileName());
+            spare = null;
+        }
+        JournalSegment larger = last();
+        if (larger.sizeBytes() <= segmentBytes) {
+            return;
+        }
+        JournalSegment next = spare;
+        if (next == null) {
+            next = new JournalSegment(larger.end, larger.end + segmentBytes);
+            try {
+                createSegment(disk, journalId(), next);
+            } catch (DiskFullException e) {
+                return; // the rest of the larger segment is then the only space for acknowledgements
+            }
+        }
+        ByteBuffer seal = ByteBuffer.allocate(JournalRecordFormat.SEAL_PAYLOAD_BYTES).order(ByteOrder.LITTLE_ENDIAN)
+                .putLong(0, next.start);
+        try (DiskFile file = disk.open(larger.fileName())) {
+            file.write(JournalRecordFormat.encodeSynced(JournalRecordFormat.SEAL, seal, end,
+                    SegmentHeader.maskOf(journalId())), end - larger.start);
+            file.sync();
+        }
+        larger.sealedBytes = end + JournalRecordFormat.SEAL_BYTES - larger.start;
+        segments.add(next);
+        last = next;
+        spare = null;
+        sealedAt = end;
+        end = next.firstRecord();
     }
 
     /** Also zeroes the torn tail, so that no stale bytes follow new records. */
@@ -377,9 +424,9 @@ final class JournalRecovery {
     }
 
     RecoveryReport report() {
-        return new RecoveryReport(checkpoints.isEmpty() ? 0 : checkpoints.getLast().position(), end,
-                scannedBytes, truncatedBytes > 0 ? last().fileName() : null,
-                truncatedBytes > 0 ? end - last().start : 0, truncatedBytes,
+        return new RecoveryReport(checkpoints.isEmpty() ? 0 : checkpoints.getLast().position(),
+                sealedAt > 0 ? sealedAt : end,
+                scannedBytes, truncatedFile, truncatedOffset, truncatedBytes,
                 List.copyOf(corruptCheckpoints), shortenedFile);
     }
 

@@ -168,13 +168,14 @@ public final class StandaloneServer {
      * Reads the configuration of a broker that owns its process. An embedded broker is never refused, because its
      * application has chosen the heap.
      *
-     * @throws ConfigException also if the process does not fit its container
+     * @throws ConfigException also if the process does not fit its container, or the journal its file system
      */
     static ReloadableConfig.LoadedConfig readIfFits(ServeOptions options) throws ConfigException {
         ReloadableConfig.LoadedConfig loaded = source(options).read();
         if (!loaded.memoryPlan().fits()) {
             throw new ConfigException(List.of(ConfigProblem.of(OPTIONS, "", loaded.memoryPlan().describeShortage())));
         }
+        ConfigException.throwIfAny(loaded.config().storage().checkFileSystem(loaded.settings()).stream().toList());
         return loaded;
     }
 

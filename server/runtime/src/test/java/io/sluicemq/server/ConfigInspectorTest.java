@@ -12,6 +12,7 @@ import io.sluicemq.base.option.ConfigSection;
 import io.sluicemq.base.option.ConfigSectionList;
 import io.sluicemq.base.option.ConfigSectionMap;
 import io.sluicemq.base.option.Option;
+import io.sluicemq.base.option.OptionType;
 import io.sluicemq.metadata.config.ConfigKeyExplainer;
 import io.sluicemq.metadata.config.ServerConfig;
 import io.sluicemq.metadata.config.ServerConfigKeys;
@@ -91,6 +92,21 @@ class ConfigInspectorTest {
 
         assertThat(code).isEqualTo(2);
         assertThat(err.toString()).startsWith(dir.resolve("c.yaml") + ":1:21: limits.heartbeat is 'soon'");
+    }
+
+    @Test
+    void shouldNameTheLargestFreeLimitThatLeavesSpaceForMessages() throws Exception {
+        long largest = dir.toFile().getTotalSpace() - (4 << 20);
+        String text = "data: " + dir + "\nstorage: {segment-size: 1MiB, disk-free-limit: %d}\n";
+
+        assertThat(ConfigInspector.check(options(text.formatted(largest)), new PrintWriter(out), new PrintWriter(err)))
+                .isZero();
+        assertThat(
+                ConfigInspector.check(options(text.formatted(largest + 1)), new PrintWriter(out), new PrintWriter(err)))
+                .isEqualTo(2);
+
+        assertThat(err.toString()).startsWith(dir.resolve("c.yaml") + ":2:48: storage.disk-free-limit leaves no space"
+                + " for messages: expected at most " + OptionType.SIZE.format(largest) + ", because");
     }
 
     @Test

@@ -21,6 +21,8 @@ import java.util.stream.Stream;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** Client-visible behaviour when the journal reaches {@code storage.max-size}. */
 @Tag("full")
@@ -69,6 +71,35 @@ class StorageMaxSizeIT {
             assertThat(states.poll(TestDeadline.SECONDS, TimeUnit.SECONDS)).isEqualTo("unblocked");
             // Records that free space may use one extra segment.
             assertThat(largest).isLessThanOrEqualTo(MAX_BYTES + (1 << 20));
+        }
+    }
+
+    /** The first run has segments of 8 MiB. The last limit is the smallest that the configuration accepts. */
+    @ParameterizedTest
+    @ValueSource(longs = {16 << 20, 4 << 20})
+    void shouldWorkAfterTheMaxSizeHasBeenLowered(long maxBytes) throws Exception {
+        try (InternalBroker broker =
+                InternalBroker.builder().port(0).data(dir).storage(StorageConfigKeys.SEGMENT_SIZE, 8L << 20).start();
+                Connection connection = connect(broker)) {
+            Channel channel = connection.createChannel();
+            channel.confirmSelect();
+            channel.queueDeclare("kept", true, false, false, null);
+            channel.basicPublish("", "kept", MessageProperties.PERSISTENT_BASIC, new byte[] {7});
+            channel.waitForConfirmsOrDie(TestDeadline.MILLIS);
+        }
+
+        try (InternalBroker broker = InternalBroker.builder().port(0).data(dir)
+                .storage(StorageConfigKeys.STORAGE_MAX_SIZE, maxBytes).start();
+                Connection publishing = connect(broker);
+                Connection consuming = connect(broker)) {
+            Channel consumer = consuming.createChannel();
+            consumer.queueDeclare("q", true, false, false, null);
+            consumer.basicConsume("q", true, (_, _) -> {}, _ -> {});
+            Channel publisher = publishing.createChannel();
+            publisher.confirmSelect();
+
+            assertThat(publish(publisher)).succeedsWithin(TestDeadline.SECONDS, TimeUnit.SECONDS);
+            assertThat(consumer.basicGet("kept", true).getBody()).containsExactly(7);
         }
     }
 

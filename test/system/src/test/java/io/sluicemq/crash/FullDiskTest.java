@@ -361,7 +361,9 @@ class FullDiskTest {
             CrashTestMessages.publish(broker, QUEUE, 0, 10, 100);
             assertThat(broker.stop()).isZero();
         }
-        try (BrokerProcess broker = start("900TiB")) {
+        // This is the largest limit that the broker accepts, so other data of 4 MiB takes the free space below it.
+        Files.write(temp.resolve("other"), new byte[8 << 20]);
+        try (BrokerProcess broker = start(Long.toString(temp.toFile().getTotalSpace() - (4 << 20)))) {
             Publisher publisher = new Publisher(broker, 10, 20);
             assertThat(publisher.awaitBlocked()).contains("below the disk-free-limit of ");
             assertThat(take(broker, 10)).isEqualTo(numbers(0, 10));

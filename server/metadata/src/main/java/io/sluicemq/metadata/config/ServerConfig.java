@@ -160,8 +160,7 @@ public record ServerConfig(
         ConfigValues section = root.section(StorageConfigKeys.STORAGE);
         StorageConfig storage = StorageConfig.of(section, root.find(ServerConfigKeys.DATA).orElse(null));
         long segment = storage.segmentSize();
-        // One active segment, one reserved for acknowledgements, one that can be reclaimed, and one for messages.
-        long min = 4 * segment;
+        long min = storage.minJournalBytes();
         if (storage.maxSize() != StorageConfigKeys.NO_MAX_SIZE && storage.maxSize() < min) {
             String key = StorageConfigKeys.STORAGE.key() + "." + StorageConfigKeys.STORAGE_MAX_SIZE.key();
             problems.add(ConfigProblem.of(
