@@ -19,7 +19,6 @@ import io.sluicemq.api.topology.TopologyOperations.QueueStatus;
 import io.sluicemq.broker.engine.TestBroker.RecordingCallback;
 import io.sluicemq.broker.engine.TestBroker.TestClient;
 import io.sluicemq.broker.engine.TestBroker.TestConsumer;
-import io.sluicemq.broker.queue.entry.QueueConsumer;
 import io.sluicemq.broker.settings.AddressConfigKeys;
 import io.sluicemq.broker.settings.AddressFullPolicy;
 import io.sluicemq.broker.settings.AddressRule;
@@ -136,13 +135,11 @@ class SubscriptionShareTest {
 
     @ParameterizedTest
     @Tag("full")
-    @CsvSource({"false, 20, 100", "true, 20, 300", "false, 2, 300"})
-    void shouldGiveTheWholeGracePeriodAtTheShareOfTheDiskOnlyToAReaderThatHasNotStalled(boolean acknowledges,
-            int intervalMillis, int graceMillis) {
+    @CsvSource({"false, 20", "true, 20", "false, 2"})
+    void shouldGiveEveryReaderTheSameGracePeriodAtTheShareOfTheDisk(boolean acknowledges, int intervalMillis) {
         start(AddressSettings.NONE);
         subscribe(reader, "amq.topic", false, Map.of());
         TestConsumer consumer = reader.consumes("own", 1);
-        broker.advanceMillis(5_000); // a reader without messages has not stalled
         for (int i = 0; !broker.queue("own").disk().isLimited(); i++) {
             if (acknowledges && i % 10 == 9) {
                 consumer.settles(i / 10, Outcome.ACCEPTED);
@@ -151,15 +148,15 @@ class SubscriptionShareTest {
             broker.advanceMillis(intervalMillis);
         }
 
-        broker.advanceMillis(graceMillis - 40);
+        broker.advanceMillis(260);
         assertThat(exists()).isTrue();
         broker.advanceMillis(40);
         assertThat(exists()).isFalse();
     }
 
     @ParameterizedTest
-    @ValueSource(strings = {"absent", "stalled", "slow", "catching up"})
-    void shouldWaitForASlowDiskOnlyOnBehalfOfAReaderThatIsCatchingUp(String kind) {
+    @CsvSource({"absent, false", "stalled, false", "slow, true", "batches, true", "receives, true"})
+    void shouldWaitForASlowDiskUnlessTheReaderHasStalled(String kind, boolean kept) {
         start(AddressSettings.NONE);
         reader.mayBeClosed = true;
         subscribe(reader, "amq.topic", false, Map.of());
@@ -171,41 +168,79 @@ class SubscriptionShareTest {
                     new TestProducer(writer.loop));
             completion.seal();
         });
-        long perCheck = switch (kind) {
-            case "slow" -> 1;
-            case "catching up" -> broker.queue("own").account().usedMessages() / 50 + 1;
-            default -> 0;
-        };
 
-        for (int checks = 0, settled = 0; checks < 3; checks++) {
-            assertThat(confirm.done).isFalse();
-            for (int i = 0; i < perCheck; i++) {
+        for (int second = 1, settled = 0; second <= (kept ? 12 : 5); second++) {
+            broker.advanceMillis(900);
+            assertThat(exists()).isTrue();
+            for (int left = kind.equals("slow") ? 1 : kind.equals("batches") && second % 4 == 0 ? 3 : 0; left > 0;
+                    left--) {
                 consumer.settles(settled++, Outcome.ACCEPTED);
+            }
+            if (kind.equals("receives")) {
+                reader.does(() -> consumer.port.written(1));
             }
             broker.advanceMillis(100);
         }
 
-        assertThat(exists()).isEqualTo(kind.equals("catching up"));
-        assertThat(confirm.done || exists()).isTrue();
+        assertThat(exists()).isEqualTo(kept);
+        assertThat(confirm.done).isEqualTo(!kept);
+        broker.resumeDisk();
+        broker.advanceMillis(100);
+        confirm.result();
     }
 
+    /** Each reader takes one message per second, and the disk writes only once in that time. */
     @ParameterizedTest
-    @CsvSource({"1000, 100", "500, 300"})
-    void shouldNotWaitForPagingOnBehalfOfAReaderThatHasStalled(int stalledMillis, int graceMillis) {
-        start(AddressSettings.NONE);
-        reader.mayBeClosed = true;
-        subscribe(reader, "amq.topic", false, Map.of());
-        reader.consumes("own", 1);
-        for (int i = 0; i < 2; i++) {
-            writer.publishes(TestBroker.message("amq.topic", "news", "m"));
-        }
-        broker.advanceMillis(stalledMillis);
-        fillMemoryWhileTheDiskIsSlow();
-        assertThat(broker.queue("own").needsPageOut()).isTrue();
+    @Tag("full")
+    @CsvSource({"20, false", "1, false", "1, true"})
+    void shouldSlowABurstToThePaceOfTheDiskAndKeepItsSteadyReaders(int topics, boolean persistent) {
+        broker = JournaledTestBroker.open(new JournaledTestBroker.Setup(2).withMemory(1 << 20));
+        writer = broker.connect(1);
+        List<TestConsumer> consumers = IntStream.range(0, 20).mapToObj(i -> {
+            TestClient client = broker.connect(i % 2);
+            client.<QueueStatus>asks(reply -> client.client.topology()
+                    .declareQueue(new QueueSpec("own" + i, false, true, false, Map.of()), reply)).result();
+            client.<Void>asks(reply -> client.client.topology()
+                    .bind(new BindingSpec("amq.topic", "own" + i, false, "t" + i % topics, Map.of()), reply)).result();
+            TestConsumer consumer = client.consumes("own" + i, 1);
+            consumer.onDelivery = (to, delivery) -> to.port.written(delivery.windowBytes());
+            return consumer;
+        }).toList();
 
-        broker.advanceMillis(graceMillis - 20);
-        assertThat(exists()).isTrue();
-        broker.advanceMillis(20);
+        int sent = 0;
+        for (int second = 0; second < 10; second++) {
+            broker.pauseDisk();
+            for (int i = 0; i < 200 && writer.lowCalls == writer.recoveredCalls; i++) {
+                writer.publishes(
+                        TestBroker.message("amq.topic", "t" + sent++ % topics, BODY, persistent, 0, Message.NO_TTL));
+            }
+            broker.advanceMillis(900);
+            broker.resumeDisk();
+            broker.advanceMillis(100);
+            assertThat(broker.counters().get(Counter.SUBSCRIPTIONS_ENDED)).isZero();
+            for (TestConsumer consumer : consumers) {
+                consumer.settles(second, Outcome.ACCEPTED);
+            }
+        }
+
+        assertThat(writer.lowCalls).isPositive();
+        assertThat((long) sent * BODY.length()).isGreaterThan(2 << 20);
+    }
+
+    @Test
+    void shouldNotWaitForAFullJournalOnBehalfOfASlowReader() {
+        start(AddressSettings.NONE);
+        subscribe(reader, "amq.topic", false, Map.of());
+        TestConsumer consumer = reader.consumes("own", 1);
+        broker.disk.setCapacityBytes(broker.disk.usedBytes());
+        for (int i = 0; exists() && !broker.queue("own").alarm().blocksProducers(); i++) {
+            assertThat(i).isLessThan(MESSAGES_PER_DISK);
+            writer.publishes(TestBroker.message("amq.topic", "news", BODY));
+        }
+
+        consumer.settles(0, Outcome.ACCEPTED);
+        broker.advanceMillis(1_000);
+
         assertThat(exists()).isFalse();
     }
 
@@ -245,73 +280,6 @@ class SubscriptionShareTest {
         while (!broker.queue("own").alarm().blocksProducers()) {
             writer.publishes(TestBroker.message("amq.topic", "news", "m"));
         }
-    }
-
-    /** The reader acknowledges a batch every 500 ms until the queue reaches its share, and then as often as stated. */
-    @ParameterizedTest
-    @CsvSource({"150, 3, 1900, true", "150, 0, 900, false", "2, 4, 200, false"})
-    void shouldMeasureTheRateOfAReaderOverItsOwnPeriod(int batch, int laterBatches, int keptMillis, boolean keepsUp) {
-        start(AddressSettings.NONE);
-        reader.mayBeClosed = true;
-        subscribe(reader, "amq.topic", false, Map.of());
-        TestConsumer consumer = reader.consumes("own", batch);
-        consumer.onDelivery = (to, delivery) -> to.port.written(delivery.windowBytes());
-        for (int i = 0; i < batch; i++) {
-            writer.publishes(TestBroker.message("amq.topic", "news", "m"));
-        }
-        broker.advanceMillis(500);
-        IntStream.range(0, batch).forEach(i -> consumer.settles(i, Outcome.ACCEPTED));
-        fillMemoryWhileTheDiskIsSlow();
-
-        for (int millis = 100; millis <= keptMillis; millis += 100) {
-            if (millis % 500 == 0 && millis / 500 <= laterBatches) {
-                int first = millis / 500 * batch;
-                IntStream.range(first, first + batch).forEach(i -> consumer.settles(i, Outcome.ACCEPTED));
-                fillMemoryWhileTheDiskIsSlow();
-            }
-            broker.advanceMillis(100);
-        }
-
-        assertThat(exists()).isTrue();
-        broker.advanceMillis(100);
-        assertThat(exists()).isEqualTo(keepsUp);
-    }
-
-    @ParameterizedTest
-    @ValueSource(booleans = {true, false})
-    void shouldWaitForAReaderThatReceivesItsFirstBatch(boolean receives) {
-        start(AddressSettings.NONE);
-        reader.mayBeClosed = true;
-        subscribe(reader, "amq.topic", false, Map.of());
-        fillMemoryWhileTheDiskIsSlow();
-        TestConsumer consumer = reader.consumes("own", 0);
-
-        for (int checks = 0; checks < 4; checks++) {
-            broker.advanceMillis(100);
-            if (receives) {
-                reader.does(() -> consumer.port.written(QueueConsumer.LOW_MEMORY_WINDOW_BYTES));
-            }
-        }
-
-        assertThat(exists()).isEqualTo(receives);
-    }
-
-    @Test
-    void shouldGiveTheWholeGracePeriodToAReaderThatPausesWithinALongFirstBatch() {
-        start(AddressSettings.NONE);
-        reader.mayBeClosed = true;
-        subscribe(reader, "amq.topic", false, Map.of());
-        reader.consumes("own", 0);
-        for (int i = 0; i < 20; i++) {
-            writer.publishes(TestBroker.message("amq.topic", "news", "m"));
-            broker.advanceMillis(100);
-        }
-        fillMemoryWhileTheDiskIsSlow();
-
-        broker.advanceMillis(280);
-        assertThat(exists()).isTrue();
-        broker.advanceMillis(20);
-        assertThat(exists()).isFalse();
     }
 
     @Test

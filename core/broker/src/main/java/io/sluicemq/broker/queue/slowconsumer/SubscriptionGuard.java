@@ -21,22 +21,20 @@ import org.jspecify.annotations.Nullable;
  * Applies the {@link SubscriptionTerms} of one queue: it deletes a temporary subscription that stops its producers, and
  * warns of a kept one long before.
  *
- * <p>A burst can take a healthy subscription to its share until the queue has paged out, and a slow reader leaves its
- * share briefly with each acknowledgement. The guard therefore adds the time at the share, and subtracts the time below.
- * Only a reader that is catching up gets more time, because the producers must not wait for a slow disk on behalf of any other.
- * A reader that acknowledges in batches shows that by the messages that it receives, or by its {@link RemovalBatches}.
+ * <p>A burst that is faster than the disk takes healthy subscriptions to their share of memory until the broker has paged
+ * out. The producers then wait for the disk, and the speed of a reader does not matter. A subscription ends only if its
+ * backlog has no other place, or if its readers have stalled.
  */
 @LoopOwned
 public final class SubscriptionGuard {
 
     private static final long CHECK_NANOS = TimeUnit.MILLISECONDS.toNanos(100);
-    /** The score of a check. It is 1 while the queue pages out and its reader is catching up. */
-    private static final int STEP = 8;
-    private static final int FINAL_SCORE = 3 * STEP;
-    /** A reader is catching up if its current rate would empty the queue within this many checks. */
-    private static final int CATCH_UP_CHECKS = 50;
-    /** One check ends a subscription whose reader has been stalled for this long. */
-    private static final long STALL_NANOS = TimeUnit.SECONDS.toNanos(1);
+    /** The grace period of a backlog that paging cannot remove. */
+    private static final int GRACE_CHECKS = 3;
+    /** Readers have stalled if they take nothing while the queue blocks its producers for this many checks in a row. */
+    private static final int STALL_CHECKS = 50;
+    /** A queue is itself a cause of a memory alarm if it holds this part of message memory after it has paged out. */
+    private static final int UNPAGEABLE_DIVISOR = 16;
 
     /** The part of its share at which the warning starts, and below which it ends. */
     private static final double WARN_PART = 0.5;
@@ -48,18 +46,13 @@ public final class SubscriptionGuard {
     private final MessageContainer container;
     private final EffectiveQueueLimits limits;
     private final SlowConsumerReporter reporter;
-    private final RemovalBatches batches;
     private SubscriptionTerms terms = SubscriptionTerms.KEPT;
-    private int score;
-    /** The queue's removed and unacknowledged messages when the pending check was scheduled. */
-    private long removedBefore;
-    private int unackedBefore;
+    /** Falls only gradually, because a slow reader leaves its share briefly with each acknowledgement. */
+    private int exhaustedChecks;
+    private int stalledChecks;
+    /** The {@link #progress} when the pending check was scheduled. */
+    private long progressBefore;
     private boolean checkPending;
-
-    /** When the first message arrived after the latest removal or delivery, and the queue's counts at that time. */
-    private long backlogSinceNanos;
-    private long removedAtBacklog = -1;
-    private int unackedAtBacklog;
     private boolean ending;
     private boolean warned;
 
@@ -69,7 +62,6 @@ public final class SubscriptionGuard {
         this.container = container;
         this.limits = limits;
         this.reporter = reporter;
-        this.batches = new RemovalBatches(CHECK_NANOS, queue.loop().nanoTime(), queue.rates().removed());
     }
 
     void terms(SubscriptionTerms next) {
@@ -99,8 +91,7 @@ public final class SubscriptionGuard {
     public void onShareReached() {
         if (terms.endsAtShare() && !checkPending) {
             checkPending = true;
-            removedBefore = queue.rates().removed();
-            unackedBefore = queue.unacked().size();
+            progressBefore = progress();
             queue.jobs().schedule(CHECK_NANOS, this::check);
         }
     }
@@ -114,54 +105,47 @@ public final class SubscriptionGuard {
         if (queue.isRemoved() || !terms.endsAtShare()) {
             return;
         }
-        sampleRemovals();
-        boolean disk = container.disk().holdsBacklog() && container.disk().blocks(container.disk().storesPersistent());
-        if (container.isFrozen() || !(disk || isAtMemoryShare())) {
-            score = Math.max(0, score - STEP);
-        } else if (hasStalled()) {
-            score = FINAL_SCORE;
-        } else {
-            boolean pagesOut = container.needsPageOut() || queue.hasExcessUnacked();
-            score += !disk && pagesOut && isCatchingUp() ? 1 : STEP;
-        }
-        if (score >= FINAL_SCORE) {
-            score = 0;
+        boolean disk = !container.isFrozen() && container.disk().holdsBacklog()
+                && container.disk().blocks(container.disk().storesPersistent());
+        boolean memory = !container.isFrozen() && isAtMemoryShare();
+        exhaustedChecks = disk || (memory && cannotPageOut()) ? exhaustedChecks + 1 : Math.max(0, exhaustedChecks - 1);
+        stalledChecks = memory && progress() == progressBefore && !readerAwaitsBroker() ? stalledChecks + 1 : 0;
+        if (exhaustedChecks >= GRACE_CHECKS || stalledChecks >= STALL_CHECKS) {
+            exhaustedChecks = 0;
+            stalledChecks = 0;
             end("its share of " + (disk ? Resource.DISK : Resource.MESSAGE_MEMORY).description());
-        } else if (score > 0) {
+        } else if (memory || exhaustedChecks > 0) {
             onShareReached();
         }
     }
 
-    private boolean hasStalled() {
-        long now = queue.loop().nanoTime();
-        return !hasReaderAdvanced() && now - backlogSinceNanos >= STALL_NANOS
-                && batches.hasStalledFor(STALL_NANOS, now);
+    private boolean cannotPageOut() {
+        return container.needsPageOut()
+                ? queue.memory().alarms().hasDiskAlarm()
+                : unpageableBytes() > queue.memory().budget().budgetBytes() / UNPAGEABLE_DIVISOR;
     }
 
-    private boolean hasReaderAdvanced() {
-        return removedAtBacklog != queue.rates().removed() || unackedAtBacklog != queue.unacked().size();
+    private long unpageableBytes() {
+        MessageContainer.Usage usage = container.gauges();
+        return usage.memoryBytes() - usage.residentBytes() - usage.unsettledResidentBytes();
     }
 
-    private boolean isCatchingUp() {
-        long taken = queue.rates().removed() - removedBefore + Math.max(0, queue.unacked().size() - unackedBefore);
-        double expected = batches.expectedWithin(CATCH_UP_CHECKS * CHECK_NANOS, queue.loop().nanoTime());
-        return Math.max((double) taken * CATCH_UP_CHECKS, expected) >= (double) queue.account().usedMessages();
-    }
-
-    private void sampleRemovals() {
-        if (terms.endsAtShare() && !batches.hasSampled(queue.rates().removed())) {
-            batches.sample(queue.loop().nanoTime(), queue.rates().removed());
+    /** Returns a value that changes whenever a reader's socket accepts data, or a reader settles a message. */
+    private long progress() {
+        long sum = 0;
+        for (QueueConsumer consumer : queue.consumers().all()) {
+            sum += consumer.writtenBytes() + consumer.settledMessages();
         }
+        return sum;
+    }
+
+    /** Returns whether a reader would take a message that the broker has yet to read from the disk. */
+    private boolean readerAwaitsBroker() {
+        return queue.ready().size() > 0 && queue.consumers().canTakeHead();
     }
 
     /** Called for each message that the queue stores. */
     public void onEnqueued() {
-        if (terms.endsAtShare() && hasReaderAdvanced()) {
-            removedAtBacklog = queue.rates().removed();
-            unackedAtBacklog = queue.unacked().size();
-            backlogSinceNanos = queue.loop().nanoTime();
-        }
-        sampleRemovals();
         if (terms.endsAtShare() && container.disk().isLimited()) {
             onShareReached(); // a limited queue blocks only once it needs the disk
         }
@@ -226,9 +210,7 @@ public final class SubscriptionGuard {
         if (terms.endsAtShare() || queue.isRemoved()) {
             return;
         }
-        MessageContainer.Usage usage = container.gauges();
-        long unpageableBytes = usage.memoryBytes() - usage.residentBytes() - usage.unsettledResidentBytes();
-        double memory = unpageableBytes / (MEMORY_SHARE * queue.memory().budget().budgetBytes());
+        double memory = unpageableBytes() / (MEMORY_SHARE * queue.memory().budget().budgetBytes());
         double disk = queue.consumers().size() == 0 ? Math.max(ownPart, parentPart) : ownPart;
         double part = Math.max(memory, disk);
         if (part < CLEAR_PART) {
