@@ -314,6 +314,11 @@ public final class Queue implements MessageContainer {
     }
 
     @Override
+    public boolean hasConsumers() {
+        return parts.consumers().size() > 0;
+    }
+
+    @Override
     public void onShareReached() {
         if (parts.slowConsumers().guard() instanceof SubscriptionGuard guard) {
             guard.onShareReached();

@@ -103,6 +103,9 @@ public final class QueueConsumerOperations {
         queue.dispatcher().scanIfOutsideOrder(consumer);
         queue.slowConsumers().onConsumerAdded(consumer);
         count(consumer, 1);
+        if (queue.facade().disk().isLimited()) {
+            queue.journal().includeInDiskSample(); // with a consumer, it may exceed its share
+        }
         if (queue.ready().size() > 0) {
             queue.counters(); // requests a sample, which notices a consumer that never takes a message
         }

@@ -40,6 +40,7 @@ import java.util.stream.IntStream;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** Whatever fills the disk stops at its share, and the journal never becomes full for the others. */
@@ -166,6 +167,92 @@ class DiskShareTest {
             return persistent("", "q" + i, BODY + BODY);
         });
 
+        assertServed("bystander");
+    }
+
+    private void fillAbandonedQueues(int queues, boolean hungConsumers) {
+        for (int i = 0; i < queues; i++) {
+            greedy.declaresDurable("q" + i, Map.of());
+            if (hungConsumers) {
+                greedy.consumes("q" + i, 1);
+            }
+        }
+        fill(i -> persistent("", "q" + i % queues, BODY));
+        greedy = connect("greedy");
+        fill(i -> { // small queues take the owner from its limit to its ceiling
+            greedy.declaresDurable("small" + i, Map.of());
+            return persistent("", "small" + i, BODY);
+        });
+    }
+
+    @ParameterizedTest
+    @CsvSource({"40, false, greedy", "200, false, bystander", "200, true, greedy"})
+    void shouldServeAQueueThatKeepsUpBesideTheAbandonedQueuesOfItsOwner(int queues, boolean hungConsumers,
+            String user) {
+        start(SETUP);
+        greedy.declaresDurable("live", Map.of());
+        fillAbandonedQueues(queues, hungConsumers);
+        TestClient producer = connect(user);
+        assertThat(broker.queue("live").disk().isLimited()).isTrue();
+
+        TestBroker.TestConsumer consumer = connect("greedy").consumes("live", 1);
+        consumer.onDelivery = (to, delivery) -> to.port.written(delivery.windowBytes());
+        broker.advanceMillis(100);
+        for (int i = 0; i < MESSAGES_PER_DISK / 3; i++) {
+            publish(producer, persistent("", "live", BODY)).result();
+            consumer.settles(i, Delivery.Outcome.ACCEPTED);
+        }
+
+        assertThat(producer.lowCalls).isZero();
+        assertThat(blocked.done).isFalse();
+    }
+
+    @Test
+    void shouldStopAQueueWhoseConsumerHangsBeforeOneThatKeepsUp() {
+        start(SETUP);
+        greedy.declaresDurable("live", Map.of());
+        TestBroker.TestConsumer consumer = greedy.consumes("live", 1);
+        greedy.consumes("q", 1);
+        fillAbandonedQueues(40, false);
+        greedy = connect("producer");
+
+        assertThat(fill(_ -> persistent("", "q", BODY))).isBetween(1, MESSAGES_PER_DISK / 32);
+
+        TestClient producer = connect("greedy");
+        for (int i = 0; i < 20; i++) {
+            publish(producer, persistent("", "live", BODY)).result();
+            consumer.settles(i, Delivery.Outcome.ACCEPTED);
+        }
+    }
+
+    /** Each queue is empty and has a consumer until it receives its only message. */
+    @ParameterizedTest
+    @ValueSource(booleans = {false, true})
+    void shouldBoundTheSumOfThousandsOfQueuesThatSeemToKeepUp(boolean consumersLeave) {
+        start(SETUP);
+        TestClient workers = connect("greedy");
+        for (int i = 0; i < 2_000; i++) {
+            workers.declares("idle" + i, Map.of());
+            workers.consumes("idle" + i, 1);
+        }
+        for (int i = 0; i < 100; i++) {
+            greedy.declaresDurable("live" + i, Map.of());
+        }
+        List<TestBroker.TestConsumer> live =
+                IntStream.range(0, 100).mapToObj(i -> workers.consumes("live" + i, 1)).toList();
+        fillAbandonedQueues(40, false);
+        greedy = connect("producer"); // it cannot borrow as a worker
+        long freeBytes = diskUsage().capacity() - diskUsage().used();
+
+        int confirmed = fill(i -> {
+            if (consumersLeave && i > 0) {
+                workers.<Void>asks(live.get(i - 1).port::cancel).result();
+            }
+            return persistent("", "live" + i, BODY);
+        });
+
+        assertThat((long) confirmed * BODY.length()).isBetween(freeBytes / 10, freeBytes / 4);
+        assertThat(broker.queue("idle1999").disk().isLimited()).isTrue();
         assertServed("bystander");
     }
 

@@ -50,6 +50,8 @@ public interface MessageContainer extends RerouteLoans.Debtor {
 
     boolean isRemoved();
 
+    boolean hasConsumers();
+
     /** Returns whether it must not change, because its virtual host is moving. */
     boolean isFrozen();
 

@@ -51,6 +51,32 @@ public final class QueueDiskState {
         return holdsBacklog;
     }
 
+    /** The size at the latest sample, or the least one since it has kept up; -1 while the queue is within its share. */
+    private long lowestBytes = -1;
+    /** Whether the queue has been empty, or has shrunk, while it had a consumer and was beyond its share. */
+    private boolean keptUp;
+
+    /**
+     * Returns whether the queue is beyond its share, but has a consumer that works. Call on its loop for each sample.
+     *
+     * @param beyondShare whether the sharing rule limits the queue
+     */
+    public boolean sampleKeepingUp(boolean beyondShare, long storedBytes, boolean hasConsumer) {
+        if (!beyondShare) {
+            lowestBytes = -1;
+            keptUp = false;
+            return false;
+        }
+        keptUp |= hasConsumer && (storedBytes == 0 || storedBytes < lowestBytes);
+        lowestBytes = lowestBytes < 0 || !keptUp ? storedBytes : Math.min(lowestBytes, storedBytes);
+        return keptUp && hasConsumer;
+    }
+
+    /** Returns what the queue has added since it {@linkplain #sampleKeepingUp kept up}, even if its consumer has left. */
+    public long excessBytes(long storedBytes) {
+        return keptUp ? Math.max(0, storedBytes - lowestBytes) : 0;
+    }
+
     private @Nullable MovedBacklog moved;
     private final SnapshotRef<@Nullable MessageContainer> blockedBy = new SnapshotRef<@Nullable MessageContainer>(null);
 

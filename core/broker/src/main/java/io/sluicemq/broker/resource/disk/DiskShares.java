@@ -29,6 +29,11 @@ final class DiskShares {
     /** The part of the free space that a user's temporary subscriptions may hold, whatever its other queues hold. */
     private static final int WORKING_SET_DIVISOR = 16;
 
+    /** The part of the free space by which a user's queues that keep up may together exceed their shares. */
+    private static final int HEADROOM_DIVISOR = 4;
+    /** Such a queue stops at this part of the headroom that remains, so the largest stop first. */
+    private static final int HEADROOM_PART_DIVISOR = 8;
+
     private static final int RECLAIM_DIVISOR = 8;
     private static final int UNCERTAIN_FREE_DIVISOR = 512;
     private static final int RESUME_DIVISOR = 16;
@@ -41,8 +46,16 @@ final class DiskShares {
         private final Map<Holder, Range> applications = new HashMap<>();
         private final Map<Holder, Range> temporary = new HashMap<>();
         private final Map<Holder, Integer> temporaryCounts = new HashMap<>();
+        private final Map<Holder, Long> excessBytes = new HashMap<>();
         private long connectionBytes;
         private int connections;
+
+        /** Adds what a queue has stored beyond its share because it kept up. Call in addition to {@link #add}. */
+        void addExcess(Holder queue, long bytes) {
+            if (bytes > 0) {
+                excessBytes.merge(queue.enclosing(Holder.Kind.USER), bytes, Long::sum);
+            }
+        }
 
         /** Call in addition to {@link #add}. */
         void addTemporary(Holder queue, long bytes, long shareBytes) {
@@ -93,6 +106,9 @@ final class DiskShares {
     /** The users whose temporary subscriptions exceed their working set, and the equal part of each subscription. */
     private final Map<Holder, Long> exceededWorkingSets = new HashMap<>();
 
+    /** The sum of {@link Sample#addExcess} for each user. */
+    private final Map<Holder, Long> excessBytes;
+
     DiskShares(long capacityBytes, long writableBytes, JournalSpace.Usage measured, Sample sample) {
         long min = sample.users.values().stream().mapToLong(Range::min).sum();
         long max = sample.users.values().stream().mapToLong(Range::sum).sum();
@@ -106,6 +122,7 @@ final class DiskShares {
         this.overheadFactor = Math.clamp((double) usedBytes / Math.max(1, max), 1, MAX_OVERHEAD_FACTOR);
         this.connectionBytes = sample.connectionBytes;
         this.connections = sample.connections;
+        this.excessBytes = sample.excessBytes;
         double unshared = Math.clamp((double) (usedBytes - min) / Math.max(1, max - min), 0, 1);
         sample.users.forEach((user, range) -> {
             long bytes = charge(range.at(unshared));
@@ -145,6 +162,21 @@ final class DiskShares {
     boolean isBacklog(Holder queue, long messageBytes) {
         return exceededWorkingSets.get(queue.enclosing(Holder.Kind.USER)) instanceof Long partBytes
                 && charge(messageBytes) > partBytes;
+    }
+
+    /** Returns whether a queue that keeps up, and has this size, may grow although {@link #limits} applies to it. */
+    boolean mayExceedShare(Holder queue, long messageBytes) {
+        return charge(messageBytes) * HEADROOM_PART_DIVISOR < remainingHeadroom(queue.enclosing(Holder.Kind.USER));
+    }
+
+    private long remainingHeadroom(Holder user) {
+        return freeBytes() / HEADROOM_DIVISOR - charge(excessBytes.getOrDefault(user, 0L));
+    }
+
+    /** Returns the limited users of which not even an empty queue {@link #mayExceedShare}. */
+    Set<Holder> usersWithoutHeadroom() {
+        return limitedParents.stream().map(parent -> parent.enclosing(Holder.Kind.USER))
+                .filter(user -> remainingHeadroom(user) <= 0).collect(Collectors.toSet());
     }
 
     long charge(long messageBytes) {

@@ -222,6 +222,7 @@ public final class LoopDiskTracker {
             long bytes = storedBytes(queue);
             long portionBytes = queue.disk().samplePortionBytes(bytes);
             sample.add(queue.holder(), bytes, portionBytes);
+            sample.addExcess(queue.holder(), queue.disk().excessBytes(bytes));
             if (bytes > 0 && queue.disk().wasTemporary()) {
                 sample.addTemporary(queue.holder(), bytes, portionBytes);
             }
@@ -237,6 +238,7 @@ public final class LoopDiskTracker {
     void apply(DiskShares next, boolean nowPausesReroutes, Report report, Consumer<Boolean> done) {
         Collection<? extends MessageContainer> affected =
                 next.limitedParents().equals(shares.limitedParents())
+                        && next.usersWithoutHeadroom().equals(shares.usersWithoutHeadroom())
                         && next.usersBeyondWorkingSet().equals(shares.usersBeyondWorkingSet()) ? tracked : queues;
         boolean changed = marksChanged || hasReserve(next) != hasReserve(shares)
                 || nowPausesReroutes != pausesReroutes;
@@ -276,7 +278,11 @@ public final class LoopDiskTracker {
         queue.disk().limitSpareBytes(shares.freeBytes());
         boolean wasLimited = queue.disk().isLimited();
         boolean limited = shares.limits(queue.holder(), bytes, wasLimited);
-        if (limited && queue.disk().endsAtShare()) {
+        boolean keepsUp =
+                queue.disk().sampleKeepingUp(limited, bytes, !queue.disk().endsAtShare() && queue.hasConsumers());
+        if (keepsUp && shares.mayExceedShare(queue.holder(), bytes)) {
+            limited = false;
+        } else if (limited && queue.disk().endsAtShare()) {
             limited = shares.usersBeyondWorkingSet().contains(queue.holder().enclosing(Holder.Kind.USER));
             queue.disk().holdsBacklog(shares.isBacklog(queue.holder(), bytes));
         }
