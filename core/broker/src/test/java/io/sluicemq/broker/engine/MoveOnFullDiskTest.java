@@ -123,6 +123,54 @@ class MoveOnFullDiskTest {
         assertDrained(work(queues, 100, rejections), subscribers * jobs);
     }
 
+    /** The jobs are either paged out, or so small that their headers alone would exceed the memory. */
+    @ParameterizedTest
+    @CsvSource({"20000, 300", "1, 3000"})
+    void shouldKeepATransientRetryLoopWithinMemoryWhileTheJournalIsFull(int bodyBytes, int jobs) {
+        int memoryBytes = 1 << 20;
+        start(memoryBytes, 4);
+        worker.declaresDurable("work", to("retry", Integer.MAX_VALUE));
+        worker.declaresDurable("retry", to("work", 20));
+        if (bodyBytes == 1) {
+            fillDiskFromOutside();
+        }
+        for (int i = 0; i < jobs; i++) {
+            worker.publishes(message("", "work", "x".repeat(bodyBytes)));
+        }
+        fillDiskFromOutside();
+        TestBroker.TestConsumer consumer = broker.connect(1).consumes("work", bodyBytes == 1 ? 10 : 2);
+        consumer.onDelivery = (to, delivery) -> to.port.written(delivery.windowBytes());
+
+        int settled = 0;
+        for (int round = 0; round < 300; round++) {
+            for (int end = consumer.deliveries.size(); settled < end; settled++) {
+                consumer.settles(settled, Delivery.Outcome.REJECTED);
+            }
+            fillDiskFromOutside(20);
+            assertThat(broker.messageBytes()).isLessThan(memoryBytes);
+        }
+
+        broker.disk.setCapacityBytes(64 << 20);
+        int accepted = 0;
+        for (int round = 0; round < jobs && accepted < jobs; round++) {
+            for (int end = consumer.deliveries.size(); settled < end; settled++, accepted++) {
+                consumer.settles(settled, Delivery.Outcome.ACCEPTED);
+            }
+            broker.advanceMillis(20);
+        }
+        assertThat(accepted).as(waits()).isEqualTo(jobs);
+    }
+
+    private void fillDiskFromOutside() {
+        fillDiskFromOutside(500);
+    }
+
+    /** Another program takes all the space that the journal frees. */
+    private void fillDiskFromOutside(int millis) {
+        broker.disk.setCapacityBytes(broker.disk.usedBytes() + FREE_LIMIT_BYTES / 2);
+        broker.advanceMillis(millis);
+    }
+
     @Test
     void shouldApplyTheCapOfAFairQueueToItsRetries() {
         start(16 << 20, 2);

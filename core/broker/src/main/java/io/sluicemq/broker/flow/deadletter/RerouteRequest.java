@@ -95,7 +95,19 @@ abstract sealed class RerouteRequest extends MessageAdmissionRequest permits Dea
 
     /** @param full whether the journal refuses writes now */
     final boolean awaitsJournal(boolean full) {
-        return journaled && (storage.disk().awaitsReclaim() || (full && growth() != NetGrowth.NONE));
+        return journaled
+                ? storage.disk().awaitsReclaim() || (full && growth() != NetGrowth.NONE)
+                : lacksMemoryToGrow() && growth() != NetGrowth.NONE;
+    }
+
+    /**
+     * While nothing can be paged out, each header and each message that is read from the disk stays in memory. The share of
+     * the target does not bound that, because a target in a retry loop passes the message back to its source.
+     */
+    private boolean lacksMemoryToGrow() {
+        return memory.alarms().hasDiskAlarm() && memory.holders().stopsCycles()
+                && (memory.alarms().blocksAllProducers()
+                        || (queue.alarm().blocksProducers() && !demand().continuesInMemory()));
     }
 
     final boolean borrows() {
