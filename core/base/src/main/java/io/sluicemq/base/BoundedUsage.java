@@ -63,11 +63,16 @@ public final class BoundedUsage {
 
     /** Acquires capacity within the limits, for a request that has already waited here. */
     public AcquireResult tryAcquireIgnoringWaiters(long byteCount, long messageCount) {
-        long usedBytes = tryAdd(bytes, byteCount, maxBytes);
+        return tryAcquireWithin(byteCount, messageCount, maxBytes, maxMessages);
+    }
+
+    /** Acquires capacity within other limits than its own, regardless of waiters. */
+    public AcquireResult tryAcquireWithin(long byteCount, long messageCount, long byteLimit, long messageLimit) {
+        long usedBytes = tryAdd(bytes, byteCount, byteLimit);
         if (usedBytes < 0) {
             return AcquireResult.REJECTED;
         }
-        if (tryAdd(messages, messageCount, maxMessages) < 0) {
+        if (tryAdd(messages, messageCount, messageLimit) < 0) {
             // Another request may have failed while these bytes were held.
             return release(byteCount, 0) ? AcquireResult.REJECTED_NOTIFY : AcquireResult.REJECTED;
         }

@@ -13,6 +13,8 @@ import io.sluicemq.broker.eventloop.QueueProxy;
 import io.sluicemq.broker.flow.SessionRateLimits.RateClaim;
 import io.sluicemq.broker.observe.metrics.LoopCounters;
 import io.sluicemq.broker.resource.capacity.CapacityAccount;
+import io.sluicemq.broker.resource.capacity.KeyDemand;
+import io.sluicemq.broker.resource.capacity.KeyShares;
 import io.sluicemq.broker.settings.AddressFullPolicy;
 import java.util.Arrays;
 import java.util.Collections;
@@ -186,6 +188,28 @@ public abstract class AdmissionRequest {
     /** Bytes of message memory to charge while blocked; 0 if they are charged elsewhere. */
     public long memoryBytes() {
         return 0;
+    }
+
+    /** Returns what it adds to the keys of a target, or null if it may not use the reserve for small keys. */
+    protected @Nullable KeyDemand keyDemand(QueueProxy target, KeyShares shares) {
+        return null;
+    }
+
+    /** Returns null unless the account belongs to a fair queue, whose reserve the request may use. */
+    final @Nullable KeyDemand keyDemand(CapacityAccount account) {
+        if (account.keyShares() instanceof KeyShares shares) {
+            for (QueueProxy target : targets) {
+                if (target.queue().account() == account) {
+                    return keyDemand(target, shares);
+                }
+            }
+        }
+        return null;
+    }
+
+    /** Takes capacity from the reserve of a full account, if it has one and the keys of the request are small. */
+    final boolean takeFromReserve(Loop here, CapacityAccount full, long bytes, long messages) {
+        return keyDemand(full) instanceof KeyDemand demand && full.takeFromReserve(here, bytes, messages, demand);
     }
 
     /** The producer to notify when the request blocks, or null. */
@@ -453,6 +477,9 @@ public abstract class AdmissionRequest {
             CapacityAccount account = targets[i].queue().account();
             if (account.isLimited()) {
                 CapacityAccount full = account.reserve(here, bytes(i), messages(i), pool, servedGates);
+                if (full == account && takeFromReserve(here, account, bytes(i), messages(i))) {
+                    full = takeInParent(here, i, pool);
+                }
                 if (full != null && full == account.parent() && mayExceedVirtualHost(i)) {
                     full = account.take(here, bytes(i), messages(i), pool, servedGates) ? null : account;
                     if (full == null) {
@@ -467,6 +494,17 @@ public abstract class AdmissionRequest {
             }
         }
         return null;
+    }
+
+    /** Completes the reservation in a target's own account, or undoes it and returns the parent, which is full. */
+    private @Nullable CapacityAccount takeInParent(Loop here, int target, CapacityAccount.@Nullable Grant pool) {
+        CapacityAccount account = targets[target].queue().account();
+        CapacityAccount parent = account.parent();
+        if (parent == null || parent.take(here, bytes(target), messages(target), pool, servedGates)) {
+            return null;
+        }
+        account.refund(here, bytes(target), messages(target), null);
+        return parent;
     }
 
     boolean mayExceedVirtualHost(int target) {

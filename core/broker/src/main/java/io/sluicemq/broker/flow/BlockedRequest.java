@@ -142,7 +142,7 @@ public final class BlockedRequest implements CapacityRequest.Requester {
         long[] demand = waitQueue.demand(request, full);
         CapacityRequest next = new CapacityRequest(
                 full, this, loop, admission.isInternal(), request.neededBytes(full), request.neededMessages(full),
-                demand[0], demand[1], request.sinceNanos(), full.limits());
+                demand[0], demand[1], request.sinceNanos(), full.limits(), request.keyDemand(full));
         ticket = next;
         scheduleTimeout();
         loop.send(full.home(), () -> full.gate().enter(next));

@@ -10,6 +10,8 @@ import io.sluicemq.broker.flow.SessionRateLimits.RateClaim;
 import io.sluicemq.broker.observe.metrics.LoopCounters;
 import io.sluicemq.broker.resource.capacity.CapacityAccount;
 import io.sluicemq.broker.resource.capacity.ExchangeUsageCharge;
+import io.sluicemq.broker.resource.capacity.KeyDemand;
+import io.sluicemq.broker.resource.capacity.KeyShares;
 import io.sluicemq.broker.resource.container.PublisherCharges;
 import java.util.Arrays;
 import java.util.List;
@@ -87,6 +89,11 @@ public abstract class MessageAdmissionRequest extends AdmissionRequest {
     @Override
     protected List<Message> routedMessages() {
         return List.of(message);
+    }
+
+    @Override
+    protected KeyDemand keyDemand(QueueProxy target, KeyShares shares) {
+        return message.format() == RouteProbe.FORMAT ? KeyDemand.UNKNOWN : shares.demandOf(List.of(message));
     }
 
     @Override

@@ -71,7 +71,8 @@ public final class NetReservation {
             if (change.bytes > 0 || change.messages > 0) {
                 // Blocked producers may be waiting for this consumer, so it must not wait behind them.
                 Set<CapacityAccount> bypassed = change.removes ? Set.of(account) : request.servedGates();
-                change.taken = account.take(here, change.neededBytes(), change.neededMessages(), pool, bypassed);
+                change.taken = account.take(here, change.neededBytes(), change.neededMessages(), pool, bypassed)
+                        || request.takeFromReserve(here, account, change.neededBytes(), change.neededMessages());
                 if (!change.taken) {
                     release(here, pool);
                     return account;

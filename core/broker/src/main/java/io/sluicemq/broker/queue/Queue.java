@@ -584,8 +584,8 @@ public final class Queue implements MessageContainer {
     }
 
     /** See {@link OverflowPolicyHandler#awaitCapacity}. */
-    public void awaitCapacity(int bodyBytes, Runnable waiter) {
-        parts.overflow().awaitCapacity(bodyBytes, waiter);
+    public void awaitCapacity(Message message, Runnable waiter) {
+        parts.overflow().awaitCapacity(message, waiter);
     }
 
     public void cancelAwaitCapacity(Runnable waiter) {

@@ -247,6 +247,7 @@ public final class QueueCoordinator extends QueueState {
             consumers().all().forEach(dispatcher::scanIfOutsideOrder);
             consumers().resetCursors();
             dispatcher.release();
+            account().setKeyShares(next == null ? null : next.shares());
         }
     }
 

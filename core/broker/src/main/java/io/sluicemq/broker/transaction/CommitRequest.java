@@ -33,6 +33,8 @@ import io.sluicemq.broker.queue.entry.QueueEntry;
 import io.sluicemq.broker.resource.capacity.CapacityAccount;
 import io.sluicemq.broker.resource.capacity.Charges;
 import io.sluicemq.broker.resource.capacity.ExchangeUsageCharge;
+import io.sluicemq.broker.resource.capacity.KeyDemand;
+import io.sluicemq.broker.resource.capacity.KeyShares;
 import io.sluicemq.broker.resource.memory.LoopMemoryTracker;
 import io.sluicemq.broker.transaction.LocalTransaction.PendingSettlement;
 import java.util.ArrayList;
@@ -206,6 +208,11 @@ final class CommitRequest extends AdmissionRequest implements PublishDeferrer.De
     @Override
     protected List<Message> routedMessages() {
         return all.stream().limit(MAX_REPORTED_MESSAGES).map(PendingPublish::messageOrProbe).toList();
+    }
+
+    @Override
+    protected KeyDemand keyDemand(QueueProxy target, KeyShares shares) {
+        return CommittedMessage.keyDemand(batchOf(target), shares);
     }
 
     @Override

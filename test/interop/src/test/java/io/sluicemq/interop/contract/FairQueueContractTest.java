@@ -1,6 +1,9 @@
 package io.sluicemq.interop.contract;
 
+import io.sluicemq.broker.settings.AddressFullPolicy;
+import io.sluicemq.server.AddressOptions;
 import java.util.Map;
+import java.util.concurrent.Future;
 
 /** The consumers keep the default prefetch of their clients. */
 class FairQueueContractTest {
@@ -19,6 +22,25 @@ class FairQueueContractTest {
         send(fixture, queue, "a1", "a2", "b1", "b2");
 
         fixture.session().consume(queue).take("a1", "b1", "a2", "b2");
+    }
+
+    @Contract(ContractFeature.FULL_POLICIES)
+    void shouldAcceptAQuietKeyWhileTheProducerOfALargeOneIsBlocked(ContractFixture fixture) throws Exception {
+        ContractDestination queue = fixture.queue("fair", Map.of("x-fairness-key", "tenant"));
+        fixture.configure(AddressOptions.match(queue.name()).maxSizeMessages(10).fullPolicy(AddressFullPolicy.BLOCK));
+        send(fixture, queue, "a1", "a2", "a3", "a4", "a5", "a6", "a7", "a8");
+        ContractSession noisy = fixture.session();
+        Future<?> blocked = ContractFixture.inBackground(() -> {
+            noisy.send(queue, ContractMessage.of("a9", Map.of("tenant", "a")));
+            return null;
+        });
+        fixture.awaitBlockedProducer();
+
+        fixture.session().send(queue, ContractMessage.of("b1", Map.of("tenant", "b")));
+
+        fixture.awaitStored(9);
+        fixture.session().consume(queue).take("a1", "b1", "a2", "a3", "a4", "a5", "a6", "a7", "a8", "a9");
+        blocked.get();
     }
 
     private static void send(ContractFixture fixture, ContractDestination queue, String... texts) throws Exception {

@@ -17,6 +17,7 @@ final class FairKey {
     private int delayed;
     /** The part of {@link #inFlight} that its consumers hold until it is due. */
     private int countdowns;
+    private int latestBodyBytes;
 
     FairKey(String name) {
         this.name = name;
@@ -49,6 +50,19 @@ final class FairKey {
 
     void addCountdowns(int delta) {
         countdowns += delta;
+    }
+
+    long messages() {
+        return ready() + inFlight + delayed;
+    }
+
+    /** Assumes that the messages that are not ready have the size of its latest one. */
+    long estimatedBodyBytes() {
+        return Math.max(0, bySize.weight() - ready()) + (messages() - ready()) * latestBodyBytes;
+    }
+
+    void setLatestBodyBytes(long bytes) {
+        latestBodyBytes = (int) bytes;
     }
 
     /** Returns its lanes, without the single messages that wait for a consumer, of which there can be many. */

@@ -10,6 +10,7 @@ import io.sluicemq.broker.queue.entry.QueueEntry;
 import io.sluicemq.broker.queue.index.PagedIndex;
 import io.sluicemq.broker.queue.index.ReadyMessages;
 import io.sluicemq.broker.queue.pending.DispatchOrder;
+import io.sluicemq.broker.resource.capacity.KeyShares;
 import io.sluicemq.broker.settings.options.FairnessOptions;
 import java.util.Collections;
 import java.util.Comparator;
@@ -33,6 +34,7 @@ final class FairOrder implements DispatchOrder {
     private final QueueCoordinator queue;
     private final ReadyMessages ready;
     private final LaneReader reader;
+    private final KeyUsageRecorder usage;
     private final boolean replacesGroups;
     private LaneTable table;
     private LaneAssigner assigner;
@@ -51,6 +53,7 @@ final class FairOrder implements DispatchOrder {
         this.queue = queue;
         this.ready = queue.ready();
         this.reader = new LaneReader(queue, this::resume);
+        this.usage = new KeyUsageRecorder(queue, options.field());
         this.replacesGroups =
                 options.field().equals(Objects.requireNonNullElse(queue.options().groupHeader(), "JMSXGroupID"));
         build(options);
@@ -59,7 +62,7 @@ final class FairOrder implements DispatchOrder {
     // ---- life cycle
 
     private void build(FairnessOptions options) {
-        table = new LaneTable(queue, options, this::resumeLater, this::onLaneLost);
+        table = new LaneTable(queue, options, usage, this::resumeLater, this::onLaneLost);
         assigner = new LaneAssigner(queue, table, this::resume);
         unsettled = new UnsettledKeys(queue, table);
         unsettled.countExisting(() -> {
@@ -153,6 +156,11 @@ final class FairOrder implements DispatchOrder {
     }
 
     // ---- the messages of the queue
+
+    @Override
+    public void onEnqueued(Message message, long location) {
+        usage.onEnqueued(message);
+    }
 
     @Override
     public void onAppended(Message message, int level, long sequence) {
@@ -349,6 +357,7 @@ final class FairOrder implements DispatchOrder {
     public void afterDispatch() {
         if (!closed) {
             assigner.catchUp();
+            usage.afterDispatch(table.messages());
             reader.charge();
         }
     }
@@ -379,6 +388,11 @@ final class FairOrder implements DispatchOrder {
     }
 
     // ---- limits
+
+    @Override
+    public KeyShares shares() {
+        return usage.shares();
+    }
 
     @Override
     public @Nullable Place nextToDrop(boolean bySize, long maxMessages) {

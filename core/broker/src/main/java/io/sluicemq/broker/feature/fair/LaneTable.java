@@ -22,9 +22,9 @@ import org.jspecify.annotations.Nullable;
  */
 @LoopOwned
 final class LaneTable {
-    private static final int KEY_BYTES = 256;
+    private static final int KEY_BYTES = 328;
     /** The slots of a key in the tables, which shrink only when the last key has left. */
-    private static final int SLOT_BYTES = 56;
+    private static final int SLOT_BYTES = 64;
     private static final int LANE_BYTES = 80;
     private static final int REQUEUED_BYTES = 128;
     private static final int MARK_BYTES = 48;
@@ -38,6 +38,7 @@ final class LaneTable {
     private final LaneMemory memory;
     private final LaneBlockStore blocks;
     private final ParkedLanes parked;
+    private final KeyUsageRecorder usage;
     private final Runnable onAvailable;
     private final @Nullable LaneRotation[] rotations;
     private FairnessOptions options;
@@ -58,9 +59,11 @@ final class LaneTable {
      * @param onAvailable schedules a dispatch
      * @param onLost runs if the lanes must be rebuilt
      */
-    LaneTable(QueueState queue, FairnessOptions options, Runnable onAvailable, Runnable onLost) {
+    LaneTable(QueueState queue, FairnessOptions options, KeyUsageRecorder usage, Runnable onAvailable,
+            Runnable onLost) {
         this.queue = queue;
         this.options = options;
+        this.usage = usage;
         this.onAvailable = onAvailable;
         this.memory = new LaneMemory(queue.services().topologyMemory().ledger().share(queue.holder()));
         this.blocks = new LaneBlockStore(queue, memory, onLost);
@@ -160,6 +163,7 @@ final class LaneTable {
     /** Changes the numbers of a key's messages that are in flight and in a redelivery delay. */
     void addUnsettled(FairKey key, int inFlight, int delayed) {
         key.addUnsettled(inFlight, delayed);
+        usage.onChanged(key);
         for (int i = 0; i < key.lanes().size(); i++) {
             endTurn(key.lanes().get(i));
         }
@@ -177,6 +181,8 @@ final class LaneTable {
     private void count(FairKey key, int sign, long bytes) {
         byCount.change(key.byCount(), sign);
         bySize.change(key.bySize(), key.ready() == 0 ? -key.bySize().weight() : sign * bytes);
+        key.setLatestBodyBytes(Math.max(0, bytes - 1));
+        usage.onChanged(key);
     }
 
     /** An empty body has a weight too, so that the largest key always has a message. */
@@ -197,6 +203,7 @@ final class LaneTable {
             fronts = new Long2ObjectHashMap<>();
             byCount = new KeyRanking();
             bySize = new KeyRanking();
+            usage.onCleared();
             memory.add((long) -SLOT_BYTES * slots);
             slots = 0;
         }
@@ -207,6 +214,7 @@ final class LaneTable {
     /** Adds a message whose sequence number is above all others in the lanes of its level. */
     void append(Message message, int level, long sequence) {
         KeyLane lane = laneFor(keyOf(message), level, message);
+        usage.onAssigned(lane.key(), message.bodyBytes());
         if (lane.front() == KeyLane.NONE && !lane.needsFront()) {
             setFront(lane, sequence, secondOf(message));
             return;
@@ -372,6 +380,7 @@ final class LaneTable {
 
     void close() {
         closed = true;
+        usage.onCleared();
         blocks.close();
         memory.releaseAll();
     }

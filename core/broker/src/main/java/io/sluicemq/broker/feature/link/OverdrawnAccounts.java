@@ -39,7 +39,7 @@ final class OverdrawnAccounts implements CapacityRequest.Requester {
         // A refusing account has no resume threshold, which does not apply to an internal request.
         boolean internal = account.limits().policy() == AddressFullPolicy.FAIL;
         CapacityRequest request =
-                new CapacityRequest(account, this, loop, internal, 1, 1, 1, 1, loop.nanoTime(), account.limits());
+                new CapacityRequest(account, this, loop, internal, 1, 1, 1, 1, loop.nanoTime(), account.limits(), null);
         full.put(account, request);
         // Use a separate task: the gate may answer at once, before the caller has recorded the account.
         loop.execute(() -> {

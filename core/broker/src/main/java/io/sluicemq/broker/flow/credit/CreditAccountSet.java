@@ -100,6 +100,15 @@ final class CreditAccountSet {
         return accounts.length == 0;
     }
 
+    boolean includesFairQueue() {
+        for (CapacityAccount account : accounts) {
+            if (account.keyShares() != null) {
+                return true;
+            }
+        }
+        return false;
+    }
+
     QueueProxy[] reservedTargets() {
         return reservedTargets;
     }

@@ -135,6 +135,12 @@ final class CreditRequest extends AdmissionRequest {
         credit.granted(size);
     }
 
+    /** Only the key of a message decides whether a full fair queue admits it. */
+    @Override
+    protected boolean declines(CapacityAccount full) {
+        return full.keyShares() != null;
+    }
+
     /** Grants one unreserved credit, so that the producer sends a message and sees its outcome. */
     @Override
     protected void onRejected(BrokerError error) {

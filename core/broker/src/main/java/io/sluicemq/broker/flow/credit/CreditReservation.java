@@ -99,7 +99,7 @@ public final class CreditReservation implements ProducerCredits {
     /** Whether the producer has published since {@code max} last changed. */
     private boolean grows;
 
-    /** Whether the request waits until a rate limit or a loan has admitted the parked messages. */
+    /** Whether the request waits until a rate limit, a loan or a fair queue has admitted the parked messages. */
     private boolean awaitsParked;
     private @Nullable RateClaim rateWait;
 
@@ -497,6 +497,8 @@ public final class CreditReservation implements ProducerCredits {
         }
         if (plan.isEmpty()) {
             granted(requested);
+        } else if (messages == 0 && producer.parkedMessages() > 0 && plan.includesFairQueue()) {
+            awaitsParked = true; // a full fair queue grants one message at a time
         } else if (messages == 0) {
             submitRequest(loop.nanoTime());
         } else {

@@ -85,7 +85,7 @@ final class LengthPromises {
     }
 
     private void onFull(QueueProxy target, BrokerError error) {
-        if (wait != null && !wait.tryAwaitLength(target, message.bodyBytes())) {
+        if (wait != null && !wait.tryAwaitLength(target, message)) {
             target.run(loop, () -> {
                 target.queue().promiseBeyondLimit(List.of(new PromisedMessage(message)));
                 target.home().loop().send(loop, this::onPromised);

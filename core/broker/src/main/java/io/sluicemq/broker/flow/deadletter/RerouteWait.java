@@ -1,5 +1,6 @@
 package io.sluicemq.broker.flow.deadletter;
 
+import io.sluicemq.api.message.Message;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.broker.eventloop.QueueProxy;
@@ -62,13 +63,13 @@ final class RerouteWait implements DeadLetterWait.Waiter, CapacityOverdraft {
     }
 
     /** Waits for room under a length limit, or returns false if that gives way. */
-    boolean tryAwaitLength(QueueProxy target, int bodyBytes) {
+    boolean tryAwaitLength(QueueProxy target, Message message) {
         begin(List.of(target), Cause.LENGTH_LIMIT, true);
         if (edges.getFirst().tryPass(source)) {
             end();
             return false;
         }
-        watch(target, (queue, waiter) -> queue.awaitCapacity(bodyBytes, waiter), Queue::cancelAwaitCapacity);
+        watch(target, (queue, waiter) -> queue.awaitCapacity(message, waiter), Queue::cancelAwaitCapacity);
         return true;
     }
 

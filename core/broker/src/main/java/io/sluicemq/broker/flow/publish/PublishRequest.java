@@ -28,6 +28,8 @@ import io.sluicemq.broker.flow.RouteTerms;
 import io.sluicemq.broker.flow.duplicate.DuplicateDetector.FirstPublish;
 import io.sluicemq.broker.journal.MalformedRecordException;
 import io.sluicemq.broker.resource.capacity.CapacityAccount;
+import io.sluicemq.broker.resource.capacity.KeyDemand;
+import io.sluicemq.broker.resource.capacity.KeyShares;
 import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -50,6 +52,12 @@ final class PublishRequest extends MessageAdmissionRequest implements PublishDef
     /** Heap size of a destination that differs from that of the previous publish, and of each of its queues. */
     private static final int DESTINATION_BYTES = 384;
     private static final int TARGET_BYTES = 24;
+
+    /** Heap size of a {@link SpooledKey} without its characters. */
+    private static final int KEY_BYTES = 64;
+
+    /** The key of a spooled publish in the first fair queue of its route, which reads it from that field. */
+    private record SpooledKey(String field, String name) {}
 
     /** Where the content of a publish is, or is about to be. */
     private enum Location {
@@ -80,6 +88,7 @@ final class PublishRequest extends MessageAdmissionRequest implements PublishDef
 
     private Location location;
     private @Nullable SpooledBatch batch;
+    private @Nullable SpooledKey spooledKey;
     private int index;
     private int memoryBytes;
     private int chargedBytes;
@@ -182,6 +191,7 @@ final class PublishRequest extends MessageAdmissionRequest implements PublishDef
     private void follow(NewRoute found, Message content) {
         handler.writer().observer().onRoutedAgain(historyId, routed(), found.route().targets());
         terms = found.terms();
+        spooledKey = found.changes(content) ? null : spooledKey;
         newRoute = found.changes(content) ? found : null;
         durable |= found.route().persistsAll();
         Set<QueueProxy> dropped = new HashSet<>(List.of(routed()));
@@ -253,6 +263,13 @@ final class PublishRequest extends MessageAdmissionRequest implements PublishDef
             loan.refund();
             loan = null;
         }
+    }
+
+    @Override
+    protected KeyDemand keyDemand(QueueProxy target, KeyShares shares) {
+        return spooledKey != null && spooledKey.field().equals(shares.field())
+                ? KeyDemand.of(spooledKey.name(), bodyBytes, sizeBytes())
+                : super.keyDemand(target, shares);
     }
 
     @Override
@@ -353,7 +370,7 @@ final class PublishRequest extends MessageAdmissionRequest implements PublishDef
         if (location != Location.SPOOL && location != Location.EXCESS) {
             return;
         }
-        int overheadBytes = ENTRY_BYTES + (first ? WAIT_BYTES : 0);
+        int overheadBytes = ENTRY_BYTES + (first ? WAIT_BYTES : 0) + rememberKey(previous);
         if (!(previous instanceof PublishRequest other && hasAddressOf(other.message()) && shareRouteWith(other))) {
             overheadBytes += DESTINATION_BYTES + message.routingKey().length() + TARGET_BYTES * targets().length;
         }
@@ -366,6 +383,22 @@ final class PublishRequest extends MessageAdmissionRequest implements PublishDef
         if (location == Location.EXCESS) {
             spool.addExcess(message.sizeBytes());
         }
+    }
+
+    /** Keeps the key for the time when the content is in the journal, and returns the heap that this needs. */
+    private int rememberKey(@Nullable AdmissionRequest previous) {
+        for (QueueProxy target : targets()) {
+            if (target.queue().account().keyShares() instanceof KeyShares shares) {
+                SpooledKey key = new SpooledKey(shares.field(), shares.keyOf(message()));
+                if (previous instanceof PublishRequest other && key.equals(other.spooledKey)) {
+                    spooledKey = other.spooledKey;
+                    return 0;
+                }
+                spooledKey = key;
+                return KEY_BYTES + 2 * key.name().length();
+            }
+        }
+        return 0;
     }
 
     @Override

@@ -11,6 +11,7 @@ import io.sluicemq.api.producer.Producer;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.broker.queue.dispatch.Dispatcher;
 import io.sluicemq.broker.queue.entry.CommittedMessage;
+import io.sluicemq.broker.queue.entry.PromisedMessage;
 import io.sluicemq.broker.queue.entry.QueueEntry;
 import io.sluicemq.broker.queue.index.IndexBlockStore;
 import io.sluicemq.broker.queue.index.PagedIndex;
@@ -30,7 +31,7 @@ import org.jspecify.annotations.Nullable;
 /**
  * Enforces a queue's length limit and the {@code ring} policy of its address, by rejecting new messages or dropping the
  * oldest ready messages of the lowest priority. Scheduled messages count towards rejection but are never dropped.
- * Unsettled messages neither count towards the length limit nor are dropped.
+ * Unsettled messages are never dropped, and count towards the length limit only where a fair queue keeps its reserve.
  *
  * <p>A dropping queue exceeds its limit only while its head is being paged in for dead-lettering, while an index block is
  * being loaded, while its backlog of
@@ -57,8 +58,8 @@ public final class OverflowPolicyHandler {
     private @Nullable Set<Producer> throttled;
     /** The length at which the drops have made up for the messages of those producers. */
     private int resumeLength;
-    /** The body bytes that each waiter needs under the length limit; null if there is no waiter. */
-    private @Nullable Map<Runnable, Integer> capacityWaiters;
+    /** The message for which each waiter needs a place under the length limit; null if there is no waiter. */
+    private @Nullable Map<Runnable, Message> capacityWaiters;
     private boolean wakeupScheduled;
 
     private final QueuePager pager;
@@ -95,11 +96,33 @@ public final class OverflowPolicyHandler {
     /** Returns the error if the length limit rejects the message, otherwise null. */
     @Nullable
     BrokerError rejection(Message message) {
-        return rejection(1, message.bodyBytes());
+        BrokerError error = rejection(1, message.bodyBytes());
+        return error == null && sharesLimit() ? keyRejection(List.of(new PromisedMessage(message))) : error;
+    }
+
+    private boolean sharesLimit() {
+        return queue.order() != null && limit.rejects();
+    }
+
+    private @Nullable BrokerError keyRejection(List<CommittedMessage> messages) {
+        return limit.keyRejection(messages, length(), lengthBytes());
+    }
+
+    /** Returns whether the length limit of a fair queue admits only the messages of small keys. */
+    public boolean isReserveInUse() {
+        return sharesLimit() && limit.isReserveInUse(length(), lengthBytes());
+    }
+
+    private long length() {
+        return (long) queue.ready().size() + scheduled.size();
+    }
+
+    private long lengthBytes() {
+        return queue.pending().bodyBytes() + scheduled.bodyBytes();
     }
 
     private @Nullable BrokerError rejection(int messages, long bodyBytes) {
-        long total = queue.ready().size() + (long) scheduled.size() + messages;
+        long total = length() + messages;
         if (total > MAX_MESSAGES) {
             return new BrokerError.LimitReached("messages in a queue", queue.name(), queue.account().virtualHost(),
                     MAX_MESSAGES);
@@ -107,7 +130,7 @@ public final class OverflowPolicyHandler {
         if (!limit.rejects()) {
             return null;
         }
-        long totalBytes = queue.pending().bodyBytes() + scheduled.bodyBytes() + bodyBytes;
+        long totalBytes = lengthBytes() + bodyBytes;
         return !limit.isExceededBy(total, totalBytes)
                 || slowConsumers.guard() instanceof SubscriptionGuard guard && guard.acceptsOverflow()
                         ? null
@@ -117,6 +140,9 @@ public final class OverflowPolicyHandler {
     /** Sets capacity aside for a transaction; returns the error, or null on success. */
     public @Nullable BrokerError promise(List<CommittedMessage> messages) {
         BrokerError rejection = rejection(messages.size(), QueueLengthLimit.bodyBytes(messages));
+        if (rejection == null && sharesLimit()) {
+            rejection = keyRejection(messages);
+        }
         if (rejection == null && limit.rejects()) {
             limit.promise(messages);
         }
@@ -135,17 +161,17 @@ public final class OverflowPolicyHandler {
         onLengthChanged();
     }
 
-    /** Runs {@code waiter} once in a later task, when the length limit admits this size or the queue is deleted. */
-    public void awaitCapacity(int bodyBytes, Runnable waiter) {
-        addWaiter(bodyBytes, waiter);
+    /** Runs {@code waiter} once in a later task, when the length limit admits the message or the queue is deleted. */
+    public void awaitCapacity(Message message, Runnable waiter) {
+        addWaiter(message, waiter);
         onLengthChanged(); // the length may have changed since the rejection
     }
 
-    private void addWaiter(int bodyBytes, Runnable waiter) {
+    private void addWaiter(Message message, Runnable waiter) {
         if (capacityWaiters == null) {
             capacityWaiters = new LinkedHashMap<>();
         }
-        capacityWaiters.put(waiter, bodyBytes);
+        capacityWaiters.put(waiter, message);
     }
 
     public void cancelAwaitCapacity(Runnable waiter) {
@@ -163,13 +189,13 @@ public final class OverflowPolicyHandler {
 
     private void wakeWaiters() {
         wakeupScheduled = false;
-        Map<Runnable, Integer> waiters = requireNonNull(capacityWaiters);
+        Map<Runnable, Message> waiters = requireNonNull(capacityWaiters);
         capacityWaiters = null;
-        waiters.forEach((waiter, bodyBytes) -> {
-            if (queue.isRemoved() || rejection(1, bodyBytes) == null) {
+        waiters.forEach((waiter, message) -> {
+            if (queue.isRemoved() || rejection(message) == null) {
                 waiter.run();
             } else {
-                addWaiter(bodyBytes, waiter);
+                addWaiter(message, waiter);
             }
         });
     }

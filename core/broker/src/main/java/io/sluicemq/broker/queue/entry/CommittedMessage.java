@@ -4,6 +4,10 @@ import io.sluicemq.api.message.HistoryId;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.message.MessageCapacityCharge;
 import io.sluicemq.api.message.SavedCopy;
+import io.sluicemq.broker.resource.capacity.KeyDemand;
+import io.sluicemq.broker.resource.capacity.KeyShares;
+import java.util.ArrayList;
+import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /** A message that a transaction adds to its queues. It does not change after the commit, so any loop may read it. */
@@ -22,6 +26,18 @@ public interface CommittedMessage {
         public int sizeBytes() {
             return headerBytes + bodyBytes + Message.OVERHEAD_BYTES;
         }
+    }
+
+    /** Returns what these messages add to the keys of a fair queue. */
+    static KeyDemand keyDemand(List<? extends CommittedMessage> messages, KeyShares shares) {
+        List<Message> resident = new ArrayList<>();
+        for (CommittedMessage each : messages) {
+            if (!(each.message() instanceof Message message)) {
+                return KeyDemand.UNKNOWN;
+            }
+            resident.add(message);
+        }
+        return shares.demandOf(resident);
     }
 
     /** Returns the message, or null if it is paged out. */

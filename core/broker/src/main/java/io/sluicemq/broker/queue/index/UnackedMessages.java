@@ -21,6 +21,7 @@ public final class UnackedMessages {
     private @Nullable QueueEntry latest;
     private int size;
     private long sizeBytes;
+    private long bodyBytes;
     private long memoryBytes;
     private long pageableBytes;
     private long pagedOutBytes;
@@ -37,6 +38,10 @@ public final class UnackedMessages {
 
     public long sizeBytes() {
         return sizeBytes;
+    }
+
+    public long bodyBytes() {
+        return bodyBytes;
     }
 
     /** Returns the head of the list, or null; iterate with {@link QueueEntry#next}. */
@@ -121,6 +126,7 @@ public final class UnackedMessages {
         }
         size++;
         sizeBytes += entry.queuedMessage().sizeBytes();
+        bodyBytes += entry.queuedMessage().bodyBytes();
         memoryBytes += entry.queuedMessage().memoryBytes();
         entry.setPrevious(latest);
         if (latest == null) {
@@ -147,6 +153,7 @@ public final class UnackedMessages {
         }
         size--;
         sizeBytes -= entry.queuedMessage().sizeBytes();
+        bodyBytes -= entry.queuedMessage().bodyBytes();
         memoryBytes -= entry.queuedMessage().memoryBytes();
         if (entry.previous() == null) {
             oldest = next;

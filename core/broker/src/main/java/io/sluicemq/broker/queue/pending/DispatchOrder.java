@@ -6,6 +6,7 @@ import io.sluicemq.broker.queue.entry.MessageObserver;
 import io.sluicemq.broker.queue.entry.QueueConsumer;
 import io.sluicemq.broker.queue.entry.QueueEntry;
 import io.sluicemq.broker.queue.index.PagedIndex;
+import io.sluicemq.broker.resource.capacity.KeyShares;
 import java.util.function.LongConsumer;
 import java.util.function.LongPredicate;
 import java.util.function.LongUnaryOperator;
@@ -70,6 +71,9 @@ public interface DispatchOrder extends MessageObserver {
 
     /** Returns whether {@link #nextToDrop} has returned null, and the limits have not been enforced since. */
     boolean delaysDrops();
+
+    /** Returns how its keys share the limits that reject or block. */
+    KeyShares shares();
 
     /** Returns the message memory that it uses. */
     long cacheBytes();

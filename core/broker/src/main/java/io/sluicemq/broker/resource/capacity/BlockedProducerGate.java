@@ -13,6 +13,7 @@ import java.util.Set;
 import java.util.concurrent.TimeUnit;
 import java.util.function.BooleanSupplier;
 import java.util.function.LongPredicate;
+import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -25,6 +26,8 @@ import org.slf4j.LoggerFactory;
  *
  * <p>A request that holds capacity itself may instead wait for an {@linkplain #tryOverdraw overdraft}. It precedes all
  * others, which may need that capacity.
+ *
+ * <p>In a fair queue, a request for small keys overtakes the others as soon as the {@link KeyShares} allow it.
  *
  * <p>Invariant: while a request waits, either the first does not fit, or usage is above the threshold and consumers
  * have messages, or a grant pass is scheduled for the end of this loop iteration.
@@ -59,7 +62,7 @@ public final class BlockedProducerGate {
     private final Set<CapacityRequest> overdrafts = new LinkedHashSet<>(0);
     private final Set<CapacityRequest> internal = new LinkedHashSet<>();
     private final Set<CapacityRequest> producers = new LinkedHashSet<>();
-    private final Runnable serve = this::serve;
+    private final Runnable serve = () -> serve(null);
     private final LogRateLimiter logLimiter = new LogRateLimiter(LOG_INTERVAL_NANOS);
     private boolean scheduled;
     private boolean serving;
@@ -159,7 +162,7 @@ public final class BlockedProducerGate {
         if (first) {
             awaitingResume = true;
         }
-        serve();
+        serve(ticket);
         if (waiters.contains(ticket)) {
             listener.onBlocked(ticket);
         }
@@ -270,7 +273,8 @@ public final class BlockedProducerGate {
         awaitingResume = false;
     }
 
-    private void serve() {
+    /** @param entered the request that has just entered; null if the usage has changed */
+    private void serve(@Nullable CapacityRequest entered) {
         scheduled = false;
         if (serving) {
             return; // re-entered by a requester just served; the running pass continues
@@ -278,9 +282,27 @@ public final class BlockedProducerGate {
         serving = true;
         try {
             serveAll();
+            if (account.keyShares() != null && serveSmallKeys(entered == null ? tickets() : List.of(entered))) {
+                serveAll();
+            }
         } finally {
             serving = false;
         }
+    }
+
+    /** Returns whether it has granted any of these requests. */
+    private boolean serveSmallKeys(List<CapacityRequest> tickets) {
+        boolean granted = false;
+        for (CapacityRequest ticket : tickets) {
+            Set<CapacityRequest> waiters = ticket.internal() ? internal : producers;
+            if (ticket.keys() instanceof KeyDemand demand && waiters.contains(ticket)
+                    && account.takeFromReserve(ticket, demand)) {
+                waiters.remove(ticket);
+                grant(ticket, ticket.minBytes(), ticket.minMessages());
+                granted = true;
+            }
+        }
+        return granted;
     }
 
     private void serveAll() {

@@ -23,6 +23,8 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>Any event loop may reserve, release and read. Only the home loop changes limits and uses the gate. Invariant:
  * stored plus reserved usage never exceeds a limit, unless the limit was lowered or overdrawn.
+ *
+ * <p>The account of a fair queue is full below its limits. Only {@link #takeFromReserve} uses the rest.
  */
 public final class CapacityAccount {
 
@@ -106,6 +108,7 @@ public final class CapacityAccount {
     private final BoundedUsage usage;
     private final SnapshotRef<AddressLimits> limits;
     private final SnapshotRef<BaseLimits> base;
+    private final SnapshotRef<@Nullable KeyShares> keyShares = new SnapshotRef<>(null);
     private final BlockedProducerGate gate;
     /** Null unless the account is a topic's or an exchange's, like {@link #resident}. */
     private final @Nullable TopicRing ring;
@@ -237,7 +240,29 @@ public final class CapacityAccount {
     }
 
     private void apply(AddressLimits next) {
-        usage.setLimits(maxBytes(next), maxMessages(next));
+        usage.setLimits(withoutReserve(maxBytes(next)), withoutReserve(maxMessages(next)));
+    }
+
+    private long withoutReserve(long limit) {
+        return keyShares() == null ? limit : KeyShares.withoutReserve(limit);
+    }
+
+    /** Returns null unless this is the account of a fair queue. */
+    public @Nullable KeyShares keyShares() {
+        return keyShares.get();
+    }
+
+    /** Begins or ends to keep a reserve for small keys, and re-evaluates blocked requests. Home loop only. */
+    public void setKeyShares(@Nullable KeyShares shares) {
+        home.assertCurrent();
+        keyShares.publish(shares);
+        apply(limits.get());
+        gate.onLimitsChanged();
+    }
+
+    /** Whether the account of a fair queue admits only the messages of small keys. */
+    public boolean isReserveInUse() {
+        return hasWaiters() || !fits(0, 0);
     }
 
     private static long maxBytes(AddressLimits limits) {
@@ -261,12 +286,14 @@ public final class CapacityAccount {
 
     /** Whether usage exceeds a limit, which is possible after the limit was lowered. */
     public boolean isExceeded() {
-        return usage.usedBytes() > usage.maxBytes() || usage.usedMessages() > usage.maxMessages();
+        AddressLimits now = limits.get();
+        return usage.usedBytes() > maxBytes(now) || usage.usedMessages() > maxMessages(now);
     }
 
     /** Whether usage exceeds a limit by at least this amount. */
     public boolean isExceededBy(long bytes, long messages) {
-        return usage.usedBytes() - bytes >= usage.maxBytes() || usage.usedMessages() - messages >= usage.maxMessages();
+        AddressLimits now = limits.get();
+        return usage.usedBytes() - bytes >= maxBytes(now) || usage.usedMessages() - messages >= maxMessages(now);
     }
 
     /** Whether a change of the usage adds to an amount that has a limit. Either number may be negative. */
@@ -345,10 +372,56 @@ public final class CapacityAccount {
                 servedBy.contains(this)
                         ? usage.tryAcquireIgnoringWaiters(bytes, messages)
                         : usage.tryAcquire(bytes, messages);
+        return isAcquired(loop, attempt);
+    }
+
+    private boolean isAcquired(Loop loop, BoundedUsage.AcquireResult attempt) {
         if (attempt == BoundedUsage.AcquireResult.REJECTED_NOTIFY) {
             loop.send(home, gate::scheduleGrants);
         }
         return attempt == BoundedUsage.AcquireResult.ACQUIRED;
+    }
+
+    /** Like {@link #take}, for a request that has found a fair queue full. It succeeds only if its keys are small. */
+    public boolean takeFromReserve(Loop loop, long bytes, long messages, KeyDemand demand) {
+        if (!(keyShares() instanceof KeyShares shares) || !tryAcquireReserve(loop, bytes, messages, shares, demand)) {
+            return false;
+        }
+        if (loop != home) {
+            countUntilArrival(loop, loop, shares, demand);
+        }
+        return true;
+    }
+
+    /** Like {@link #takeFromReserve}, for the gate. The caller must send the grant in the same task. */
+    boolean takeFromReserve(CapacityRequest ticket, KeyDemand demand) {
+        if (!(keyShares() instanceof KeyShares shares)
+                || !tryAcquireReserve(home, ticket.minBytes(), ticket.minMessages(), shares, demand)) {
+            return false;
+        }
+        if (ticket.loop() != home) {
+            countUntilArrival(home, ticket.loop(), shares, demand);
+        }
+        return true;
+    }
+
+    private boolean tryAcquireReserve(Loop loop, long bytes, long messages, KeyShares shares, KeyDemand demand) {
+        AddressLimits now = limits.get();
+        return shares.allowsCapacity(demand, new KeyShares.Usage(usedMessages(), messages, maxMessages(now)),
+                new KeyShares.Usage(usedBytes(), bytes, maxBytes(now)))
+                && isAcquired(loop, usage.tryAcquireWithin(bytes, messages, maxBytes(now), maxMessages(now)));
+    }
+
+    /**
+     * Counts messages against their keys until the queue does. The task that ends this follows them through the
+     * requester's loop, so it also runs if they are never sent.
+     */
+    private void countUntilArrival(Loop here, Loop requester, KeyShares shares, KeyDemand demand) {
+        demand.bodies().forEach(shares.arriving()::add);
+        here.execute(() -> here.send(requester, () -> requester.send(home, () -> {
+            demand.bodies().forEach(shares.arriving()::subtract);
+            gate.scheduleGrants();
+        })));
     }
 
     /** Like {@link #take}, but succeeds even above the limit. */
@@ -471,7 +544,11 @@ public final class CapacityAccount {
     /** Describes the cause of blocking: a limit such as {@code max-size-messages 20}, or a slow consumer. */
     public String blockedBy() {
         String slowConsumer = slowConsumer();
-        return slowConsumer != null ? slowConsumer : describeLimit(limits.get());
+        return slowConsumer != null ? slowConsumer : describeLimit(limits.get()) + describeReserve();
+    }
+
+    private String describeReserve() {
+        return keyShares() == null ? "" : " (less the reserve for small keys)";
     }
 
     /** Describes the limit at which producers wait, or returns null. The usage can be below that limit. */
@@ -495,7 +572,7 @@ public final class CapacityAccount {
         String slowConsumer = slowConsumer();
         return slowConsumer != null
                 ? "producers are blocked by " + slowConsumer
-                : describeLimit(limits.get()) + " is reached";
+                : describeLimit(limits.get()) + describeReserve() + " is reached";
     }
 
     private String describeLimit(AddressLimits now) {
@@ -504,7 +581,7 @@ public final class CapacityAccount {
             return "page-limit-bytes " + now.pageLimitBytes();
         }
         boolean byMessages = now.maxMessages() != AddressLimits.NONE
-                && (now.maxBytes() == AddressLimits.NONE || usage.usedMessages() >= now.maxMessages());
+                && (now.maxBytes() == AddressLimits.NONE || usage.usedMessages() >= withoutReserve(now.maxMessages()));
         return prefix + (byMessages ? "max-size-messages " + now.maxMessages() : "max-size-bytes " + now.maxBytes());
     }
 

@@ -14,10 +14,11 @@ import org.jspecify.annotations.Nullable;
  * @param bytes the largest useful grant
  * @param sinceNanos when the oldest publish was blocked
  * @param limits the account limits that the requester observed
+ * @param keys what the request adds to the keys of a fair queue; null if it may not use the reserve for small keys
  */
 public record CapacityRequest(
         CapacityAccount account, Requester requester, Loop loop, boolean internal, long minBytes, long minMessages,
-        long bytes, long messages, long sinceNanos, AddressLimits limits) {
+        long bytes, long messages, long sinceNanos, AddressLimits limits, @Nullable KeyDemand keys) {
 
     /** The owner of a request. Called on its own loop, except for the constant display names and policy. */
     public interface Requester {

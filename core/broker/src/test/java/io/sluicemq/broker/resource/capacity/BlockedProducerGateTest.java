@@ -50,7 +50,8 @@ class BlockedProducerGateTest {
         }
 
         CapacityRequest ticket(ManualLoop loop, boolean internal, long first, long all) {
-            return new CapacityRequest(account, this, loop, internal, first, first, all, all, 0, account.limits());
+            return new CapacityRequest(account, this, loop, internal, first, first, all, all, 0, account.limits(),
+                    null);
         }
 
         @Override
