@@ -8,6 +8,7 @@ import io.sluicemq.api.message.Message;
 import io.sluicemq.base.Job;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.broker.queue.entry.QueueEntry;
+import io.sluicemq.broker.queue.index.DelayedRedelivery;
 import io.sluicemq.broker.queue.index.PagedIndex;
 import io.sluicemq.broker.queue.index.ScheduledIndex;
 import io.sluicemq.broker.queue.index.ScheduledMessage;
@@ -207,7 +208,9 @@ final class MessageLocator {
                     ? queue.unacked().size()
                     : states.contains(MessageState.DELAYED) ? queue.redeliveries().size() : 0;
             case READY -> states.contains(readyState()) ? queue.ready().size() : 0;
-            default -> states.contains(MessageState.SCHEDULED) ? queue.scheduled().size() : 0;
+            default -> states.contains(MessageState.SCHEDULED) || states.contains(MessageState.DELAYED)
+                    ? queue.scheduled().size()
+                    : 0;
         };
     }
 
@@ -383,12 +386,22 @@ final class MessageLocator {
     private Candidate scheduled(Key key) {
         ScheduledMessage sought = scheduledKey(key);
         return new Candidate(SCHEDULED, key,
-                () -> scheduledIndex().get(sought) instanceof ScheduledMessage each
-                        ? new Location(MessageState.SCHEDULED, each.message(), PagedIndex.position(each.location()),
-                                each.sizeBytes(), false, 0)
-                        : null,
-                content -> queue.scheduled().take(requireNonNull(scheduledIndex().get(sought)), content,
-                        queue.pager().mapper()));
+                () -> scheduledIndex().get(sought) instanceof ScheduledMessage each ? locate(each) : null,
+                content -> takeScheduled(requireNonNull(scheduledIndex().get(sought)), content));
+    }
+
+    private static Location locate(ScheduledMessage each) {
+        int failures = each.redelivery() instanceof DelayedRedelivery delay ? delay.deliveryCount() : -1;
+        return new Location(each.redelivery() == null ? MessageState.SCHEDULED : MessageState.DELAYED, each.message(),
+                PagedIndex.position(each.location()), each.sizeBytes(), failures >= 0, Math.max(0, failures));
+    }
+
+    private @Nullable QueueEntry takeScheduled(ScheduledMessage each, Message content) {
+        if (each.redelivery() == null) {
+            return queue.scheduled().take(each, content, queue.pager().mapper());
+        }
+        long sequence = queue.scheduled().redeliveries().requeue(each, content);
+        return locateReady(each.level(), sequence) == null ? null : takeReady(each.level(), sequence, content);
     }
 
     /** A snapshot of a section that has no order, which is sorted over several steps. */

@@ -223,6 +223,9 @@ public final class QueueCoordinator extends QueueState {
         if (backOffChanged) {
             redeliveries().reschedule();
         }
+        if (backOffChanged && hasScheduled()) {
+            scheduled().redeliveries().reschedule();
+        }
     }
 
     /** Returns whether a consumer holds the delivery until it is due. */
@@ -359,6 +362,16 @@ public final class QueueCoordinator extends QueueState {
     @Override
     public void reschedule(QueueEntry entry) {
         scheduled().putBack(entry);
+    }
+
+    @Override
+    public boolean tryScheduleRedelivery(QueueEntry entry, long delayMillis, boolean fixed) {
+        return scheduled().redeliveries().tryAdd(entry, delayMillis, fixed);
+    }
+
+    @Override
+    public void requeue(QueueEntry entry) {
+        acks.requeue(entry);
     }
 
     @Override

@@ -255,6 +255,7 @@ public final class QueuePersistence {
 
     /** Returns the state from which a rebuild of lost index blocks starts. */
     public IndexOutline outline() {
+        queue.scheduled().redeliveries().forgetPlaces(); // the rebuild may give their sequence numbers to other messages
         RecoveredMessages rules = queue.host().storageOf(queue.kind()).newRecovery(queue.spec(), queue.options());
         rules.setClockOffsetMillis(queue.clock().offsetMillis());
         Map<Integer, List<IndexBlock>> blocks = new TreeMap<>();
@@ -341,6 +342,8 @@ public final class QueuePersistence {
             PagedIndex.RelocationListener moved) {
         queue.scheduled().move(lowest, highest, relocation, (from, to, portion) -> {
             queue.pager().onMoved(from, to); // it has the recovered charges of the messages in index blocks
+            queue.undeliverable().onMoved(from, to);
+            queue.journaled().counts().move(from, to);
             moved.onMoved(from, to, portion);
         });
         if (queue.order() instanceof DispatchOrder order) {

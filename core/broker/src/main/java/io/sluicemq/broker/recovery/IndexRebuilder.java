@@ -246,13 +246,14 @@ final class IndexRebuilder implements JournalReplayVisitor, CommitRecord.Visitor
         }
     }
 
-    /** A message with a delivery time is more likely to be still scheduled. */
+    /** A message with a delivery time is more likely to be still scheduled, and any other to be ready. */
     private static @Nullable RebuiltLevel levelOf(QueueSearch search, long from, long to,
             CommitRecord.@Nullable Publish publish) {
+        boolean scheduled = publish == null || publish.notBeforeMillis() != 0;
         return search.levels.values().stream()
                 .filter(each -> each.covers(from) || each.covers(to))
                 .filter(each -> publish == null || each.accepts(publish))
-                .max(Comparator.comparing(each -> each.level() == IndexSection.SCHEDULED))
+                .max(Comparator.comparing(each -> (each.level() == IndexSection.SCHEDULED) == scheduled))
                 .orElse(null);
     }
 

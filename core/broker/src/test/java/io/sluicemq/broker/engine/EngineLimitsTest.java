@@ -75,7 +75,7 @@ class EngineLimitsTest {
 
     @Test
     @ExceedsLimit("Entries of a queue's delayed redeliveries")
-    void shouldPauseOnlyTheQueueWhoseConsumerDelaysTooManyMessages() {
+    void shouldKeepDispatchingWhileAConsumerDelaysEveryMessage() {
         fill(6000, Map.of());
 
         TestConsumer consumer = consume(delivery -> delivery.settle(
@@ -83,7 +83,7 @@ class EngineLimitsTest {
                         ? Delivery.Outcome.REQUEUED
                         : Delivery.Outcome.ACCEPTED));
 
-        assertThat(consumer.deliveries).hasSizeBetween(1000, 3000);
+        assertThat(consumer.deliveries).hasSize(6000);
         assertThat(broker.messageBytes()).isLessThan(BUDGET);
         broker.assertBystanderProceeds("other");
         broker.advanceMillis(2000);

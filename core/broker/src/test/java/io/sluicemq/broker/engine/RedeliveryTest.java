@@ -219,15 +219,15 @@ class RedeliveryTest {
     }
 
     @Test
-    void shouldPauseDispatchWhileDelayedEntriesFillTheirAllowance() {
+    void shouldPauseDispatchWhileTheDelayedMessagesOfGroupsFillTheirAllowance() {
         int count = 3000;
         TestConsumer consumer = failEachOnce();
         for (int i = 0; i < count; i++) {
-            client.publishes(TestBroker.message("", "q", " ".repeat(100)));
+            client.publishes(TestBroker.grouped("q", "g" + i, " ".repeat(100), false));
         }
-        assertThat(broker.queue("q").gauges().delayed()).isBetween(1000, count - 1);
+        assertThat(broker.queue("q").gauges().delayed()).isBetween(500, count - 1);
         assertThat(client.lowCalls).isZero();
-        for (int round = 0; round < 3; round++) {
+        for (int round = 0; round < 6; round++) {
             broker.advanceMillis(1000);
         }
         assertThat(consumer.deliveries).hasSize(2 * count);

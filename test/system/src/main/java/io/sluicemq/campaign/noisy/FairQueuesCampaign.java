@@ -58,6 +58,10 @@ public final class FairQueuesCampaign implements Callable<Integer> {
             description = "Instead, compare 1,000 keys with an ordinary queue in this many pairs of runs.")
     private int pairs;
 
+    @Option(names = "--failing",
+            description = "Instead, let the messages fail and return, and check that the live heap stays flat.")
+    private boolean failing;
+
     private FairQueuesCampaign() {}
 
     public static void main(String[] arguments) {
@@ -66,6 +70,9 @@ public final class FairQueuesCampaign implements Callable<Integer> {
 
     @Override
     public Integer call() throws Exception {
+        if (failing) {
+            return FailingJobs.run(messages) ? 0 : 1;
+        }
         boolean passed = true;
         try (BrokerProcess broker =
                 BrokerProcess.probed(128)

@@ -15,6 +15,8 @@ final class FairKey {
     private final List<KeyLane> lanes = new ArrayList<>(1);
     private int inFlight;
     private int delayed;
+    /** The delayed messages that wait among the scheduled ones, and are not a part of {@link #delayed}. */
+    private int scheduled;
     /** The part of {@link #inFlight} that its consumers hold until it is due. */
     private int countdowns;
     private int latestBodyBytes;
@@ -52,8 +54,16 @@ final class FairKey {
         countdowns += delta;
     }
 
+    int scheduled() {
+        return scheduled;
+    }
+
+    void addScheduled(int delta) {
+        scheduled += delta;
+    }
+
     long messages() {
-        return ready() + inFlight + delayed;
+        return ready() + inFlight + delayed + scheduled;
     }
 
     /** Assumes that the messages that are not ready have the size of its latest one. */
@@ -91,6 +101,6 @@ final class FairKey {
     }
 
     boolean isUnused() {
-        return inFlight == 0 && delayed == 0 && ready() == 0 && lanes.isEmpty();
+        return inFlight == 0 && delayed == 0 && scheduled == 0 && ready() == 0 && lanes.isEmpty();
     }
 }

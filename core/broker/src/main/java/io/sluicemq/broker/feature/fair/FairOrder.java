@@ -201,12 +201,25 @@ final class FairOrder implements DispatchOrder {
     }
 
     @Override
+    public void onScheduled(QueueEntry entry) {
+        if (unsettled.keyOf(entry) instanceof FairKey key) {
+            table.onScheduled(key);
+        }
+        unsettled.remove(entry);
+    }
+
+    @Override
     public void onReadyAgain(QueueEntry entry) {
         int level = ready.level(entry);
         if (assigner.hasPassed(level, entry.sequence())) {
-            table.requeue(unsettled.keyOf(entry), entry.queuedMessage(), level, entry.sequence());
+            FairKey key = unsettled.keyOf(entry) instanceof FairKey known
+                    ? known
+                    : table.keyOfRedelivery(entry.queuedMessage());
+            table.requeue(key, entry.queuedMessage(), level, entry.sequence());
         }
-        unsettled.remove(entry);
+        if (!unsettled.remove(entry)) {
+            table.onDue(entry.queuedMessage());
+        }
     }
 
     @Override

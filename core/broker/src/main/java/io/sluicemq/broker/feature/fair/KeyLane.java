@@ -3,7 +3,6 @@ package io.sluicemq.broker.feature.fair;
 import static java.util.Objects.requireNonNull;
 
 import io.sluicemq.base.LoopOwned;
-import java.util.TreeMap;
 import java.util.function.LongConsumer;
 import org.jspecify.annotations.Nullable;
 
@@ -22,8 +21,7 @@ final class KeyLane {
     private long front = NONE;
     private long frontSecond;
     private @Nullable LaneTail tail;
-    /** The second of each requeued message, by its sequence number. */
-    private @Nullable TreeMap<Long, Long> requeued;
+    private @Nullable RequeuedMessages requeued;
     private boolean parked;
 
     /** @param single whether it holds one message that a consumer has passed over */
@@ -80,45 +78,57 @@ final class KeyLane {
         return front == NONE && tail != null && !tail.isEmpty();
     }
 
+    /** Returns a tail from which a message must be taken before the {@link #first} is known, or null. */
+    @Nullable
+    LaneTail tailToAdvance() {
+        if (requeued != null) {
+            if (requeued.headlessRun() instanceof LaneTail run) {
+                return run;
+            }
+            requeued = requeued.isEmpty() ? null : requeued;
+        }
+        return needsFront() ? tail : null;
+    }
+
     boolean isEmpty() {
-        return front == NONE && requeued == null && !needsFront();
+        return tailToAdvance() == null && front == NONE && requeued == null;
     }
 
     /** Returns the sequence number of the next message; {@link #NONE} while that is unknown. */
     long first() {
-        return requeued == null || needsFront() ? front : Math.min(front, requeued.firstKey());
+        if (tailToAdvance() != null) {
+            return NONE;
+        }
+        return requeued == null ? front : Math.min(front, requeued.first());
     }
 
     /** Returns when the next message was published, in epoch seconds. */
     long firstSecond() {
-        return requeued != null && requeued.firstKey() < front ? requeued.firstEntry().getValue() : frontSecond;
+        return requeued == null ? frontSecond : requeued.secondBefore(front, frontSecond);
     }
 
-    void requeue(long sequence, long second) {
-        requeued = requeued == null ? new TreeMap<>() : requeued;
-        requeued.put(sequence, second);
+    RequeuedMessages openRequeued() {
+        requeued = requeued == null ? new RequeuedMessages() : requeued;
+        return requeued;
     }
 
-    /** Removes the front or a requeued message. */
+    /** Removes the front, or a head of the requeued messages. */
     void remove(long sequence) {
         if (sequence == front) {
             front = NONE;
         } else {
-            requireNonNull(requeued).remove(sequence);
-            requeued = requeued.isEmpty() ? null : requeued;
+            requireNonNull(requeued).removeHead(sequence);
         }
     }
 
     /** Reports about {@code max} of its next messages, some of which may have left the queue. */
     void peek(int max, LongConsumer out) {
-        if (requeued != null) {
-            requeued.keySet().stream().limit(max).forEach(out::accept);
-        }
+        int reported = requeued == null ? 0 : requeued.peek(max, out);
         if (front != NONE) {
             out.accept(front);
         }
         if (tail != null) {
-            tail.peek(max - 1 - (requeued == null ? 0 : requeued.size()), out);
+            tail.peek(max - 1 - reported, out);
         }
     }
 }

@@ -11,6 +11,7 @@ import org.jspecify.annotations.Nullable;
 @LoopOwned
 final class LaneRotation {
     private static final int ABSENT = -1;
+    private static final int SMALL_TABLE_LISTS = 256;
 
     /** The place of a lane. */
     static final class Turn {
@@ -34,6 +35,8 @@ final class LaneRotation {
         turn.inFlight = lane.key().running();
         if (turn.inFlight >= lists.length) {
             lists = Arrays.copyOf(lists, 2 * turn.inFlight);
+        } else if (lists.length > SMALL_TABLE_LISTS && Math.max(turn.inFlight, used.length()) < lists.length / 8) {
+            lists = Arrays.copyOf(lists, lists.length / 4);
         }
         if (lists[turn.inFlight] instanceof Turn first) {
             turn.next = first;

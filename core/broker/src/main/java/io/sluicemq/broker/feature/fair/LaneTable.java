@@ -29,6 +29,8 @@ final class LaneTable {
     private static final int REQUEUED_BYTES = 128;
     private static final int MARK_BYTES = 48;
     private static final int SMALL_TABLE_KEYS = 32;
+    /** A long delay must not fill the memory for keys, so further keys forget their messages among the scheduled ones. */
+    private static final int MAX_SCHEDULED_KEYS = 1024;
 
     /** The marks of a message, two bits in a word that 32 consecutive messages share. */
     private static final long REMOVED = 1;
@@ -44,12 +46,13 @@ final class LaneTable {
     private FairnessOptions options;
 
     private Map<String, FairKey> keys = new HashMap<>();
-    /** The lane of each front and of each requeued message, by {@link #idOf}. */
+    /** The lane of each front and of each head of the requeued messages, by {@link #idOf}. */
     private Long2ObjectHashMap<KeyLane> fronts = new Long2ObjectHashMap<>();
     private Long2LongHashMap marks = new Long2LongHashMap(0);
     private KeyRanking byCount = new KeyRanking();
     private KeyRanking bySize = new KeyRanking();
     private int slots;
+    private int scheduledKeys;
     private int lanes;
     private int messages;
     private long marked;
@@ -156,6 +159,13 @@ final class LaneTable {
         return key;
     }
 
+    /** Like {@link #keyOf}, for a message that must join a lane at once. If memory is short, a new key is not added. */
+    FairKey keyOfRedelivery(Message message) {
+        return find(message) instanceof FairKey key
+                ? key
+                : keyOf(message.hasContent() && !memory.isShort() ? message : null);
+    }
+
     private static long bytesOf(FairKey key) {
         return KEY_BYTES + 2L * key.name().length();
     }
@@ -168,6 +178,24 @@ final class LaneTable {
             endTurn(key.lanes().get(i));
         }
         removeIfUnused(key);
+    }
+
+    /** Lets a delayed message count in its key's part of the limits while it is among the scheduled ones. */
+    void onScheduled(FairKey key) {
+        if (key.scheduled() > 0 || (scheduledKeys < MAX_SCHEDULED_KEYS && !memory.isShort())) {
+            scheduledKeys += key.scheduled() == 0 ? 1 : 0;
+            key.addScheduled(1);
+        }
+    }
+
+    /** Reverses {@link #onScheduled}. */
+    void onDue(Message message) {
+        if (scheduledKeys > 0 && find(message) instanceof FairKey key && key.scheduled() > 0) {
+            key.addScheduled(-1);
+            scheduledKeys -= key.scheduled() == 0 ? 1 : 0;
+            usage.onChanged(key);
+            removeIfUnused(key);
+        }
     }
 
     private void endTurn(KeyLane lane) {
@@ -219,17 +247,41 @@ final class LaneTable {
             setFront(lane, sequence, secondOf(message));
             return;
         } else if (lane.tail() == null) {
-            lane.setTail(new LaneTail(blocks, () -> resume(lane)));
+            lane.setTail(newTail(lane));
         }
         requireNonNull(lane.tail()).add(sequence, secondOf(message));
     }
 
+    private LaneTail newTail(KeyLane lane) {
+        return new LaneTail(blocks, () -> resume(lane));
+    }
+
     void requeue(FairKey key, Message message, int level, long sequence) {
+        long mark = markOf(level, sequence);
+        if (mark != 0) { // it has left out of turn, so its lane still lists it
+            marked--;
+            messages++;
+            toggleMark(level, sequence, mark);
+            if ((mark & STILL_COUNTED) == 0) {
+                count(key, 1, weightOf(message));
+            }
+            return;
+        }
         KeyLane lane = laneFor(key, level, message);
-        lane.requeue(sequence, secondOf(message));
-        fronts.put(idOf(level, sequence), lane);
-        memory.add(REQUEUED_BYTES);
+        addHead(lane, sequence, secondOf(message), null);
+        if (lane.openRequeued().needsMerge()) {
+            lane.openRequeued().merge(() -> newTail(lane), merged -> {
+                fronts.remove(idOf(level, merged));
+                memory.add(-REQUEUED_BYTES);
+            });
+        }
         unpark(lane);
+    }
+
+    private void addHead(KeyLane lane, long sequence, long second, @Nullable LaneTail rest) {
+        lane.openRequeued().addHead(sequence, second, rest);
+        fronts.put(idOf(lane.level(), sequence), lane);
+        memory.add(REQUEUED_BYTES);
     }
 
     private long secondOf(Message message) {
@@ -309,21 +361,24 @@ final class LaneTable {
         advance(lane);
     }
 
-    /** Finds the front of a lane, or removes the lane if it is empty. */
+    /** Finds the first message of a lane, or removes the lane if it is empty. */
     private void advance(KeyLane lane) {
         FairKey key = lane.key();
-        while (lane.needsFront() && lane.tail() instanceof LaneTail tail && tail.tryAdvance()) {
+        while (lane.tailToAdvance() instanceof LaneTail tail && tail.tryAdvance()) {
             long mark = markOf(lane.level(), tail.sequence());
-            if (mark == 0) {
+            if (mark == 0 && tail == lane.tail()) {
                 setFront(lane, tail.sequence(), tail.second());
                 return;
+            } else if (mark == 0) {
+                addHead(lane, tail.sequence(), tail.second(), tail);
+                continue;
             }
             marked--;
             toggleMark(lane.level(), tail.sequence(), mark);
             if ((mark & STILL_COUNTED) != 0) {
                 count(key, -1, key.bySize().weight() / Math.max(1, key.ready()));
             }
-            if (lane.needsFront() && !queue.jobs().hasTimeFor(1)) {
+            if (lane.tailToAdvance() != null && !queue.jobs().hasTimeFor(1)) {
                 queue.jobs().execute(() -> resume(lane));
                 return;
             }
@@ -341,7 +396,7 @@ final class LaneTable {
     }
 
     private void resume(KeyLane lane) {
-        if (!closed && lane.needsFront()) {
+        if (!closed && lane.tailToAdvance() != null) {
             advance(lane);
         }
         onAvailable.run();

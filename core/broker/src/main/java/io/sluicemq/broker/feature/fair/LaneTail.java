@@ -84,6 +84,11 @@ final class LaneTail {
         return size == 0;
     }
 
+    /** Returns the sequence number that was added last, or 0. */
+    long lastSequence() {
+        return lastSequence;
+    }
+
     void add(long sequence, long second) {
         put((sequence - lastSequence) << 1 | (second == lastSecond ? 0 : 1));
         if (second != lastSecond) {

@@ -1,7 +1,5 @@
 package io.sluicemq.broker.feature.fair;
 
-import static java.util.Objects.requireNonNull;
-
 import io.sluicemq.api.message.Message;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.broker.queue.QueueCoordinator;
@@ -99,8 +97,10 @@ final class UnsettledKeys {
         }
     }
 
+    /** Returns null if the message has waited among the scheduled ones. */
+    @Nullable
     FairKey keyOf(QueueEntry entry) {
-        return delayed.get(entry) instanceof FairKey key ? key : requireNonNull(inFlight.get(entry));
+        return delayed.get(entry) instanceof FairKey key ? key : inFlight.get(entry);
     }
 
     /** Returns false if the message was neither in flight nor delayed. */

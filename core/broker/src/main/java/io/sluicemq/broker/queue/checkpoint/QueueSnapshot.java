@@ -181,8 +181,9 @@ public final class QueueSnapshot {
 
     private void onPrepared() {
         preparation = Job.NONE;
-        numbersScheduled = numbersScheduled || IntStream.range(1, scheduled.size())
-                .anyMatch(i -> isOutOfOrder(scheduled.get(i - 1), scheduled.get(i)));
+        numbersScheduled = numbersScheduled || scheduled.stream().anyMatch(each -> each.redelivery() != null)
+                || IntStream.range(1, scheduled.size())
+                        .anyMatch(i -> isOutOfOrder(scheduled.get(i - 1), scheduled.get(i)));
         if (!needsClock && scheduled.isEmpty()) {
             unwrittenClock = null;
         }

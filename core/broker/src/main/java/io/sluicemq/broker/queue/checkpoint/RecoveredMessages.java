@@ -12,6 +12,7 @@ import io.sluicemq.broker.journal.MalformedRecordException;
 import io.sluicemq.broker.journal.QueueUpdateRecord;
 import io.sluicemq.broker.queue.entry.CompactLongIntMap;
 import io.sluicemq.broker.queue.entry.QueueEntry;
+import io.sluicemq.broker.queue.index.DelayedRedelivery;
 import io.sluicemq.broker.queue.index.IndexBlock;
 import io.sluicemq.broker.queue.index.IndexBlockCodec;
 import io.sluicemq.broker.queue.index.IndexEntry;
@@ -303,7 +304,12 @@ public class RecoveredMessages {
 
     private void insert(int level, List<IndexEntry> entries, long checkpoint) {
         if (level == IndexSection.SCHEDULED) {
-            entries.forEach(each -> scheduled.add(ScheduledMessage.of(each)));
+            for (IndexEntry each : entries) {
+                scheduled.add(ScheduledMessage.of(each));
+                if (each.redelivery() instanceof DelayedRedelivery delay) { // the replay may find that it was due
+                    failed.putMax(each.position(), delay.deliveryCount());
+                }
+            }
         } else {
             open(level).insertAll(entries);
             entries.forEach(each -> failed.putMax(each.position(), each.deliveryCount()));
@@ -352,11 +358,9 @@ public class RecoveredMessages {
         return lost;
     }
 
-    /** Returns whether a message can belong to the level of an {@link IndexSection}. */
+    /** Returns whether a message can belong to the level of an {@link IndexSection}. A redelivery delay schedules any. */
     public boolean mayBeInLevel(int level, CommitRecord.Publish message) {
-        return level == IndexSection.SCHEDULED
-                ? message.notBeforeMillis() != 0
-                : level == options.levelOf(message.priority());
+        return level == IndexSection.SCHEDULED || level == options.levelOf(message.priority());
     }
 
     /** Returns the unnumbered entry of a message whose index block is lost. Its header size is corrected on page-in. */

@@ -256,7 +256,8 @@ public final class AckHandler {
         return true;
     }
 
-    private void requeue(QueueEntry entry) {
+    /** Makes a returned message ready in its place. The caller must dispatch afterwards. */
+    public void requeue(QueueEntry entry) {
         entry.setRejection(RejectionDetails.NONE);
         if (entry.isScheduled()) {
             queue.reschedule(entry);
@@ -268,7 +269,8 @@ public final class AckHandler {
         if (queue.order() instanceof DispatchOrder order) {
             order.onReadyAgain(entry);
         }
-        if (!entry.queuedMessage().hasContent() || queue.ready().belongsInPagedIndex(entry)) {
+        if (!entry.queuedMessage().hasContent() || queue.ready().belongsInPagedIndex(entry)
+                || pager.hasTooManyRequeued(entry)) {
             requeuePaged(entry);
             return;
         }
@@ -281,7 +283,7 @@ public final class AckHandler {
         }
     }
 
-    /** Requeues a message that is paged out or sorts after a paged one. */
+    /** Requeues a message that is paged out, sorts after a paged one, or is one too many in memory. */
     private void requeuePaged(QueueEntry entry) {
         int level = queue.ready().level(entry);
         queue.pending().onAdded(entry);

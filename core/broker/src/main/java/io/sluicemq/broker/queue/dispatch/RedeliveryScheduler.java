@@ -11,7 +11,10 @@ import io.sluicemq.base.TouchedEntries;
 import io.sluicemq.broker.queue.entry.QueueEntry;
 import io.sluicemq.broker.queue.entry.UnackedAllowance;
 import io.sluicemq.broker.queue.index.UnackedMessages;
+import io.sluicemq.broker.queue.pending.DispatchOrder;
 import io.sluicemq.broker.queue.pending.QueueState;
+import io.sluicemq.broker.settings.options.FairnessOptions;
+import java.util.Iterator;
 import java.util.PriorityQueue;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
@@ -21,8 +24,9 @@ import org.jspecify.annotations.Nullable;
  * Holds a queue's failed messages until their redelivery delay ends or they expire, then requeues them at their
  * original positions.
  *
- * <p>A delayed entry has no consumer but stays in {@link UnackedMessages}, so that paging, checkpoints and compaction
- * treat it like any unacknowledged message. An {@link UnackedAllowance} bounds the memory that paging cannot free.
+ * <p>A few delayed entries stay in {@link UnackedMessages} without a consumer, so that paging, checkpoints and compaction
+ * treat them like any unacknowledged message. Further messages wait in the index of the scheduled ones (decision 0860).
+ * An {@link UnackedAllowance} bounds those that cannot: other messages wait for them, or the journal is full.
  */
 @LoopOwned
 public final class RedeliveryScheduler {
@@ -30,7 +34,12 @@ public final class RedeliveryScheduler {
     /** The heap size of a {@link DelayedEntry} and its slot. */
     private static final int ENTRY_BYTES = 40;
 
-    private record DelayedEntry(QueueEntry entry, long failedAtNanos, long dueNanos)
+    /** The number of entries from which further messages are scheduled, normally and when memory is half full. */
+    private static final int MAX_ENTRIES = 1024;
+    private static final int MAX_ENTRIES_WHEN_TIGHT = 8;
+
+    /** @param allowanceBytes 0 if the entry does not use the allowance */
+    private record DelayedEntry(QueueEntry entry, long failedAtNanos, long dueNanos, int allowanceBytes)
             implements Comparable<DelayedEntry> {
 
         @Override
@@ -68,39 +77,63 @@ public final class RedeliveryScheduler {
         return sizeBytes;
     }
 
-    /** Returns whether the delayed messages have used their share of memory, so that dispatch must pause. */
+    /** Returns whether the delayed messages that cannot be scheduled have used their share of memory, so that dispatch must pause. */
     public boolean isFull() {
         return allowance != null && allowance.isExhausted();
     }
 
     /** Starts the delay of a settled entry. */
     void add(QueueEntry entry) {
-        if (allowance == null) {
-            allowance =
-                    queue.services().newAllowance(queue.holder(),
-                            () -> queue.jobs().execute(queue::onRedeliveriesChanged));
-        }
         entry.markDelayed();
+        boolean ordered = holdsBackOthers(entry);
+        boolean many = size() >= (queue.memory().isTight() ? MAX_ENTRIES_WHEN_TIGHT : MAX_ENTRIES);
+        if (many && !ordered && queue.tryScheduleRedelivery(entry, delayMillis(entry), hasFixedDelay(entry))) {
+            return;
+        }
+        int allowanceBytes = many || ordered ? UnackedAllowance.entryBytes(entry.queuedMessage()) : 0;
         queue.unacked().add(entry);
         queue.groups().onDelayed(entry);
-        allowance.add(UnackedAllowance.entryBytes(entry.queuedMessage()));
+        if (allowanceBytes > 0) {
+            openAllowance().add(allowanceBytes);
+        }
         sizeBytes += entry.queuedMessage().sizeBytes();
         queue.counters().add(Counter.DELAYED_MESSAGES, 1);
-        insert(entry, queue.loop().nanoTime());
+        insert(entry, queue.loop().nanoTime(), allowanceBytes);
         if (requireNonNull(heap).peek().entry == entry) {
             restartTimer();
         }
         queue.memory().adjust(ENTRY_BYTES);
     }
 
-    private void insert(QueueEntry entry, long failedAtNanos) {
+    private UnackedAllowance openAllowance() {
+        if (allowance == null) {
+            allowance = queue.services().newAllowance(queue.holder(),
+                    () -> queue.jobs().execute(queue::onRedeliveriesChanged));
+        }
+        return allowance;
+    }
+
+    /** Returns whether the order of its group or key depends on its place, which a scheduled message loses in a restart. */
+    private boolean holdsBackOthers(QueueEntry entry) {
+        return queue.options().lastValueKey() != null
+                || (queue.options().fairness() instanceof FairnessOptions fairness && fairness.isSerial())
+                || (entry.group() != null && !(queue.order() instanceof DispatchOrder order && order.replacesGroups()));
+    }
+
+    private static boolean hasFixedDelay(QueueEntry entry) {
+        return entry.rejection().redeliveryDelayMillis() != RejectionDetails.DEFAULT_DELAY;
+    }
+
+    private long delayMillis(QueueEntry entry) {
+        return hasFixedDelay(entry)
+                ? entry.rejection().redeliveryDelayMillis()
+                : queue.options().redelivery().delayMillis(entry.deliveryCount());
+    }
+
+    private void insert(QueueEntry entry, long failedAtNanos, int allowanceBytes) {
         TouchedEntries.add(1);
         long now = queue.loop().nanoTime();
-        long delayMillis = entry.rejection().redeliveryDelayMillis();
-        if (delayMillis == RejectionDetails.DEFAULT_DELAY) {
-            delayMillis = queue.options().redelivery().delayMillis(entry.deliveryCount());
-        }
-        long waitNanos = TimeUnit.MILLISECONDS.toNanos(delayMillis) - (now - failedAtNanos);
+        long waitNanos = TimeUnit.MILLISECONDS.toNanos(delayMillis(entry)) - (now - failedAtNanos);
         if (entry.steadyExpiryMillis() != QueueEntry.NEVER) {
             // The extra millisecond covers rounding, so that the message has expired when it is requeued.
             long ttlMillis = Math.max(0, entry.steadyExpiryMillis() - queue.clock().millis()) + 1;
@@ -109,7 +142,7 @@ public final class RedeliveryScheduler {
         if (heap == null) {
             heap = new PriorityQueue<>();
         }
-        heap.add(new DelayedEntry(entry, failedAtNanos, now + waitNanos));
+        heap.add(new DelayedEntry(entry, failedAtNanos, now + waitNanos, allowanceBytes));
     }
 
     /** Applies the queue's current back-off to the messages that are already delayed, except at a consumer's request. */
@@ -129,7 +162,7 @@ public final class RedeliveryScheduler {
         }
         if (outdated != null) {
             DelayedEntry next = outdated.remove();
-            insert(next.entry, next.failedAtNanos);
+            insert(next.entry, next.failedAtNanos, next.allowanceBytes);
             dropEmptyHeaps();
             return true;
         }
@@ -200,29 +233,43 @@ public final class RedeliveryScheduler {
 
     /** Ends one delay without dispatching; returns false if the entry is not delayed. */
     public boolean requeueNow(QueueEntry entry) {
-        if (!removeFrom(heap, entry) && !removeFrom(outdated, entry)) {
+        DelayedEntry found =
+                removeFrom(heap, entry) instanceof DelayedEntry first ? first : removeFrom(outdated, entry);
+        if (found == null) {
             return false;
         }
-        endDelay(entry);
+        endDelay(found);
         restartTimer();
         queue.jobs().execute(queue::onRedeliveriesChanged);
         return true;
     }
 
-    private static boolean removeFrom(@Nullable PriorityQueue<DelayedEntry> entries, QueueEntry entry) {
-        return entries != null && entries.removeIf(each -> each.entry == entry);
+    private static @Nullable DelayedEntry removeFrom(@Nullable PriorityQueue<DelayedEntry> entries, QueueEntry entry) {
+        if (entries != null) {
+            for (Iterator<DelayedEntry> all = entries.iterator(); all.hasNext();) {
+                DelayedEntry each = all.next();
+                if (each.entry == entry) {
+                    all.remove();
+                    return each;
+                }
+            }
+        }
+        return null;
     }
 
     private void requeueFirst() {
-        endDelay(requireNonNull(heap == null ? outdated : heap).remove().entry);
+        endDelay(requireNonNull(heap == null ? outdated : heap).remove());
     }
 
-    private void endDelay(QueueEntry entry) {
+    private void endDelay(DelayedEntry delayed) {
+        QueueEntry entry = delayed.entry;
         TouchedEntries.add(1);
         dropEmptyHeaps();
         String group = entry.group();
         queue.unacked().remove(entry);
-        requireNonNull(allowance).remove(UnackedAllowance.entryBytes(entry.queuedMessage()));
+        if (delayed.allowanceBytes > 0) {
+            openAllowance().remove(delayed.allowanceBytes);
+        }
         sizeBytes -= entry.queuedMessage().sizeBytes();
         queue.counters().add(Counter.DELAYED_MESSAGES, -1);
         if (queue.isRemoved()) {

@@ -68,7 +68,7 @@ public final class OverflowPolicyHandler {
             QueueState queue, QueuePager pager, Dispatcher dispatcher, ScheduledDeliveryHandler scheduled,
             SlowConsumerDetector slowConsumers) {
         this.queue = queue;
-        this.limit = new QueueLengthLimit(queue);
+        this.limit = new QueueLengthLimit(queue, scheduled);
         this.pager = pager;
         this.dispatcher = dispatcher;
         this.scheduled = scheduled;
@@ -114,7 +114,7 @@ public final class OverflowPolicyHandler {
     }
 
     private long length() {
-        return (long) queue.ready().size() + scheduled.size();
+        return (long) queue.ready().size() + scheduled.length();
     }
 
     private long lengthBytes() {

@@ -19,11 +19,13 @@ final class QueueLengthLimit {
     private static final int EXEMPT_UNACKED_DIVISOR = 10;
 
     private final QueueState queue;
+    private final ScheduledDeliveryHandler scheduled;
     private long promisedMessages;
     private long promisedBodyBytes;
 
-    QueueLengthLimit(QueueState queue) {
+    QueueLengthLimit(QueueState queue, ScheduledDeliveryHandler scheduled) {
         this.queue = queue;
+        this.scheduled = scheduled;
     }
 
     /** Returns whether overflow rejects new messages instead of dropping old ones. */
@@ -90,11 +92,13 @@ final class QueueLengthLimit {
     }
 
     private Usage messageUsage(long length, long wanted) {
-        return usage(length + promisedMessages, queue.unacked().size(), wanted, queue.options().maxMessages());
+        long unacked = (long) queue.unacked().size() + scheduled.delayedMessages();
+        return usage(length + promisedMessages, unacked, wanted, queue.options().maxMessages());
     }
 
     private Usage byteUsage(long length, long wanted) {
-        return usage(length + promisedBodyBytes, queue.unacked().bodyBytes(), wanted, queue.options().maxBodyBytes());
+        long unacked = queue.unacked().bodyBytes() + scheduled.delayedBodyBytes();
+        return usage(length + promisedBodyBytes, unacked, wanted, queue.options().maxBodyBytes());
     }
 
     /**

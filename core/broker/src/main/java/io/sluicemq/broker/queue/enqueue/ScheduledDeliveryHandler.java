@@ -45,7 +45,11 @@ public final class ScheduledDeliveryHandler {
     private final EnqueueHandler enqueueHandler;
     /** Null until a message is scheduled. */
     private @Nullable ScheduledIndex index;
+    /** Null until first needed. */
+    private @Nullable ScheduledRedeliveries redeliveries;
+    /** Whether a block or a message that is due is being read. */
     private boolean loading;
+    private long firstOwnOrder;
     private long nextArrivalOrder;
     private long sizeBytes;
     private long bodyBytes;
@@ -72,6 +76,14 @@ public final class ScheduledDeliveryHandler {
     /** Returns null if no message has been scheduled. Only this class may add or remove entries. */
     public @Nullable ScheduledIndex index() {
         return index;
+    }
+
+    /** Returns the part of the messages that are in a redelivery delay. Call after recovery. */
+    public ScheduledRedeliveries redeliveries() {
+        if (redeliveries == null) {
+            redeliveries = new ScheduledRedeliveries(queue, pager, this, firstOwnOrder);
+        }
+        return redeliveries;
     }
 
     private ScheduledIndex openIndex() {
@@ -116,8 +128,23 @@ public final class ScheduledDeliveryHandler {
         queue.memory().adjust(delta);
     }
 
+    /** Returns the number of messages that a length limit counts, which excludes those in a redelivery delay. */
+    int length() {
+        return size() - delayedMessages();
+    }
+
+    /** Returns the number of messages in a redelivery delay, without the recovered ones. */
+    int delayedMessages() {
+        return redeliveries == null ? 0 : Math.min(size(), redeliveries.size());
+    }
+
+    long delayedBodyBytes() {
+        return redeliveries == null ? 0 : Math.min(bodyBytes, redeliveries.bodyBytes());
+    }
+
+    /** Returns the size of the bodies that {@link #length} counts. */
     long bodyBytes() {
-        return bodyBytes;
+        return bodyBytes - delayedBodyBytes();
     }
 
     /** Adds a message that is counted in the account but not yet in message memory. */
@@ -251,9 +278,34 @@ public final class ScheduledDeliveryHandler {
                 content, QueueEntry.SCHEDULED, scheduled.location(), scheduled.portion(), scheduled.expiresAtMillis());
     }
 
+    /**
+     * Removes a message in favor of an entry with its content.
+     *
+     * @param addEntry runs before memory is released, which can resume producers
+     */
+    void replace(ScheduledMessage scheduled, Message content, Runnable addEntry) {
+        queue.counters().add(Counter.DELAYED_MESSAGES, -1);
+        long freedBytes = removeEntry(scheduled);
+        if (scheduled.message() == null) {
+            queue.dequeue().correctSize(content.charge(scheduled.charge()), scheduled.sizeBytes());
+        }
+        scheduled.setMessage(null); // a page-out in progress must skip it
+        if (content.hasContent()) {
+            queue.memory().retain(content);
+        } else {
+            queue.memory().adjust(Message.OVERHEAD_BYTES);
+        }
+        addEntry.run();
+        addMemoryBytes(-freedBytes);
+    }
+
     /** Reverses {@link #take}. */
     public void putBack(QueueEntry entry) {
-        ScheduledMessage scheduled = ScheduledMessage.of(entry, queue.ready().level(entry));
+        addInPlaceOf(entry, ScheduledMessage.of(entry, queue.ready().level(entry)));
+    }
+
+    /** Adds a message, which takes over the memory of its entry. */
+    void addInPlaceOf(QueueEntry entry, ScheduledMessage scheduled) {
         entry.markRemoved();
         add(scheduled);
         queue.counters().add(Counter.DELAYED_MESSAGES, 1);
@@ -266,12 +318,20 @@ public final class ScheduledDeliveryHandler {
     }
 
     private void onRemoved(ScheduledMessage entry) {
+        addMemoryBytes(-removeEntry(entry));
+    }
+
+    /** Returns the bytes that the caller must release from message memory. */
+    private int removeEntry(ScheduledMessage entry) {
         openIndex().remove(entry);
+        if (redeliveries != null && size() == 0) {
+            redeliveries.onEmpty(); // a rebuilt entry does not tell that it was delayed
+        }
         residents -= entry.message() == null ? 0 : 1;
         sizeBytes -= entry.sizeBytes();
         bodyBytes -= entry.bodyBytes();
         residentBytes -= entry.message() == null ? 0 : entry.message().memoryBytes();
-        addMemoryBytes(-memoryBytes(entry));
+        return memoryBytes(entry);
     }
 
     /** Adds recovered messages without counting them in the account; {@link #startTimer} must follow. */
@@ -285,6 +345,7 @@ public final class ScheduledDeliveryHandler {
         }
         recovered.sort(Comparator.comparingLong(entry -> entry.location()));
         recovered.forEach(this::add);
+        firstOwnOrder = nextArrivalOrder;
     }
 
     public void startTimer() {
@@ -311,10 +372,15 @@ public final class ScheduledDeliveryHandler {
         timerMillis = QueueEntry.NEVER;
     }
 
+    /** Returns whether messages must wait although they are due. */
+    boolean isHeld() {
+        return queue.isFrozen() || queue.observers().holdsScheduled();
+    }
+
     private void enqueueDue() {
         timer = null;
         timerMillis = QueueEntry.NEVER;
-        if (queue.isFrozen() || queue.observers().holdsScheduled()) {
+        if (isHeld()) {
             return;
         }
         long untilMillis = queue.clock().millis();
@@ -323,10 +389,17 @@ public final class ScheduledDeliveryHandler {
             if (entry == null) {
                 loadFirst();
                 break;
+            } else if (entry.redelivery() == null) {
+                onRemoved(entry);
+                enqueueHandler.onDue(entry);
+                entry.setMessage(null); // a page-out in progress must skip it
+            } else if (entry.message() instanceof Message message) {
+                redeliveries().requeue(entry, message);
+                pager.trim();
+            } else {
+                readDue(untilMillis);
+                break;
             }
-            onRemoved(entry);
-            enqueueHandler.onDue(entry);
-            entry.setMessage(null); // a page-out in progress must skip it
         }
         enqueueHandler.onBatchEnd();
         startTimer();
@@ -345,6 +418,13 @@ public final class ScheduledDeliveryHandler {
         }
     }
 
+    private void readDue(long nowMillis) {
+        if (!loading) {
+            loading = true;
+            redeliveries().readDue(nowMillis, this::resume);
+        }
+    }
+
     private void resume() {
         loading = false;
         startTimer();
@@ -359,6 +439,9 @@ public final class ScheduledDeliveryHandler {
         Collection<ScheduledMessage> all = index.takeInMemory();
         queue.journal().discard(index.takeAll(), queueDeleted);
         residents = 0;
+        if (redeliveries != null) {
+            redeliveries.onEmpty();
+        }
         pagingOut = null;
         stopTimer();
         long accountBytes = sizeBytes;

@@ -17,18 +17,20 @@ import java.util.function.UnaryOperator;
  *
  * <pre>
  *  record   = queue id (i64) contents
- *  contents = count(varint) block* count(varint) group*
+ *  contents = count(varint) block* count(varint) group* [delay*]
  *  block    = position payloadBytes flags(varints) first last-first earliest latest-earliest position-minPosition
  *             position-maxPosition(zigzags) totals [totals]     flags: 1 directory, 2 the durable totals follow
  *  totals   = entries shareBytes headerBytes bodyBytes expiring(varints)
  *  group    = mask(u8) change(zigzag)*     one entry, with a change for each bit of the mask
  *           | 0(u8) count(varint)          that many entries without a change
+ *  delay    = 0(u8) | count+2(varint) change(zigzag) change(zigzag)     for each entry, if any has a {@link DelayedRedelivery}
  * </pre>
  *
  * <p>The bits are the components of {@link IndexEntry}, of which the first two are differences from the previous entry.
  * The level takes the low 16 bits of its field. The bits above them hold the delivery count plus 2, or 0 if there is none.
  * Equal, evenly spaced messages therefore take a few bytes in total. Sequence numbers are relative to a base, which is
  * {@link IndexBlock#firstSequence} in a record, so that a block can be renumbered without being rewritten.
+ * Release 0.1.0 ignores the delays, and treats these entries like other scheduled ones.
  */
 public record BlockContents(List<IndexBlock> blocks, List<IndexEntry> entries) {
 
@@ -38,6 +40,7 @@ public record BlockContents(List<IndexBlock> blocks, List<IndexEntry> entries) {
     public static final int MAX_ITEM_BYTES = 19 * NumberCodec.MAX_VARINT_BYTES;
 
     private static final int FIELDS = 8;
+    private static final int DELAY_FIELDS = 3;
     private static final int COUNT_OFFSET = 1 - PagedDeliveryCounts.ACQUIRED;
     private static final int DIRECTORY = 1;
     private static final int HAS_TRANSIENT = 2;
@@ -49,7 +52,8 @@ public record BlockContents(List<IndexBlock> blocks, List<IndexEntry> entries) {
 
     /** Returns the payload of a record. */
     public ByteBuffer toRecord(long queueId, long firstSequence) {
-        int bytes = (1 + blocks.size()) * MAX_ITEM_BYTES + entries.size() * FIELDS * NumberCodec.MAX_VARINT_BYTES;
+        int fields = FIELDS + (hasDelays() ? DELAY_FIELDS : 0);
+        int bytes = (1 + blocks.size()) * MAX_ITEM_BYTES + entries.size() * fields * NumberCodec.MAX_VARINT_BYTES;
         ByteBuffer record = ByteBuffer.allocate(bytes).order(ByteOrder.LITTLE_ENDIAN).putLong(queueId);
         encode(record, firstSequence);
         return record.flip();
@@ -133,6 +137,40 @@ public record BlockContents(List<IndexBlock> blocks, List<IndexEntry> entries) {
             }
         }
         encodeUnchanged(out, unchanged);
+        if (hasDelays()) {
+            encodeDelays(out);
+        }
+    }
+
+    private boolean hasDelays() {
+        return !entries.isEmpty() && entries.getFirst().notBeforeMillis() != 0
+                && entries.stream().anyMatch(each -> each.redelivery() != null);
+    }
+
+    private void encodeDelays(ByteBuffer out) {
+        DelayedRedelivery previous = new DelayedRedelivery(0, 0, 0);
+        for (IndexEntry each : entries) {
+            if (each.redelivery() instanceof DelayedRedelivery delay) {
+                NumberCodec.putVarint(out, (long) delay.deliveryCount() + COUNT_OFFSET);
+                putSigned(out, delay.sequence() - previous.sequence());
+                putSigned(out, delay.failedAtMillis() - previous.failedAtMillis());
+                previous = delay;
+            } else {
+                out.put((byte) 0);
+            }
+        }
+    }
+
+    private static void decodeDelays(ByteBuffer in, List<IndexEntry> entries) throws MalformedRecordException {
+        DelayedRedelivery previous = new DelayedRedelivery(0, 0, 0);
+        for (int i = 0; i < entries.size(); i++) {
+            int count = NumberCodec.readVarint(in, Integer.MAX_VALUE);
+            if (count != 0) {
+                previous = new DelayedRedelivery(previous.sequence() + readSigned(in),
+                        previous.failedAtMillis() + readSigned(in), count - COUNT_OFFSET);
+                entries.set(i, entries.get(i).withRedelivery(previous));
+            }
+        }
     }
 
     private static long levelAndCount(IndexEntry entry) {
@@ -214,6 +252,9 @@ public record BlockContents(List<IndexBlock> blocks, List<IndexEntry> entries) {
                 entries.add(new IndexEntry(sequence, location, (int) fields[2], (int) fields[3], (int) fields[4],
                         fields[5], (short) fields[6], fields[7], deliveryCount(fields[6])));
             }
+        }
+        if (count > 0 && entries.getFirst().notBeforeMillis() != 0 && in.hasRemaining()) {
+            decodeDelays(in, entries);
         }
         return new BlockContents(blocks, entries);
     }

@@ -1,6 +1,7 @@
 package io.sluicemq.broker.queue.index;
 
 import io.sluicemq.broker.queue.entry.CompactLongIntMap;
+import org.jspecify.annotations.Nullable;
 
 /**
  * One message in an {@link IndexBlock}.
@@ -10,10 +11,18 @@ import io.sluicemq.broker.queue.entry.CompactLongIntMap;
  * @param expiresAtMillis in a stream, the time of the append
  * @param level 0 unless it is scheduled, as is {@code notBeforeMillis}
  * @param deliveryCount a value of {@link PagedDeliveryCounts}, or {@link CompactLongIntMap#ABSENT}
+ * @param redelivery null unless it is scheduled because of a redelivery delay
  */
 public record IndexEntry(
         long sequence, long location, int portion, int headerBytes, int bodyBytes, long expiresAtMillis, int level,
-        long notBeforeMillis, int deliveryCount) {
+        long notBeforeMillis, int deliveryCount, @Nullable DelayedRedelivery redelivery) {
+
+    /** Creates an entry that is not in a redelivery delay. */
+    public IndexEntry(long sequence, long location, int portion, int headerBytes, int bodyBytes, long expiresAtMillis,
+            int level, long notBeforeMillis, int deliveryCount) {
+        this(sequence, location, portion, headerBytes, bodyBytes, expiresAtMillis, level, notBeforeMillis,
+                deliveryCount, null);
+    }
 
     /** Creates an entry without a delivery count. */
     public IndexEntry(long sequence, long location, int portion, int headerBytes, int bodyBytes, long expiresAtMillis,
@@ -40,24 +49,29 @@ public record IndexEntry(
         return notBeforeMillis == 0 ? expiresAtMillis : Math.min(notBeforeMillis, expiresAtMillis);
     }
 
+    IndexEntry withRedelivery(@Nullable DelayedRedelivery state) {
+        return new IndexEntry(sequence, location, portion, headerBytes, bodyBytes, expiresAtMillis, level,
+                notBeforeMillis, deliveryCount, state);
+    }
+
     IndexEntry withDeliveryCount(int count) {
         return new IndexEntry(sequence, location, portion, headerBytes, bodyBytes, expiresAtMillis, level,
-                notBeforeMillis, count);
+                notBeforeMillis, count, redelivery);
     }
 
     public IndexEntry numbered(long number) {
         return new IndexEntry(number, location, portion, headerBytes, bodyBytes, expiresAtMillis, level,
-                notBeforeMillis, deliveryCount);
+                notBeforeMillis, deliveryCount, redelivery);
     }
 
     /** Returns the entry of a copy in another journal, where every imported message is part of the checkpoints. */
     public IndexEntry copiedTo(long position) {
         return new IndexEntry(sequence, position, portion, headerBytes, bodyBytes, expiresAtMillis, level,
-                notBeforeMillis, deliveryCount);
+                notBeforeMillis, deliveryCount, redelivery);
     }
 
     public IndexEntry movedTo(long position) {
         return new IndexEntry(sequence, location - position() + position, portion, headerBytes, bodyBytes,
-                expiresAtMillis, level, notBeforeMillis, deliveryCount);
+                expiresAtMillis, level, notBeforeMillis, deliveryCount, redelivery);
     }
 }

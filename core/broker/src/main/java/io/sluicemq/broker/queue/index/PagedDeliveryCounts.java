@@ -73,14 +73,19 @@ public final class PagedDeliveryCounts {
     boolean load(List<IndexEntry> entries) {
         boolean current = true;
         for (IndexEntry each : entries) {
-            int known = get(each.location());
-            current &= known <= each.deliveryCount();
-            if (known < each.deliveryCount()) {
-                boolean uncertain = each.isDurable() && each.location() <= recoveredUpTo;
-                put(each.location(), Math.max(uncertain ? 0 : ACQUIRED, each.deliveryCount()));
-            }
+            current &= load(each.location(), each.deliveryCount());
         }
         return current;
+    }
+
+    /** Takes the count of an index entry unless a higher one is known, and returns whether it was up to date. */
+    public boolean load(long location, int count) {
+        int known = get(location);
+        if (known < count) {
+            boolean uncertain = location >= 0 && !PagedIndex.isTransient(location) && location <= recoveredUpTo;
+            put(location, Math.max(uncertain ? 0 : ACQUIRED, count));
+        }
+        return known <= count;
     }
 
     public void clear() {

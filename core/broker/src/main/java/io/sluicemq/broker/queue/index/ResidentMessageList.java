@@ -34,6 +34,11 @@ public final class ResidentMessageList {
         return inRing + (requeued == null ? 0 : requeued.size());
     }
 
+    /** Returns the number of entries that have been requeued. */
+    public int requeuedCount() {
+        return size() - inRing;
+    }
+
     /** Appends an entry whose sequence number is above all others. */
     void append(QueueEntry entry) {
         TouchedEntries.add(1);

@@ -2,11 +2,12 @@ package io.sluicemq.broker.queue.index;
 
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.message.MessageCapacityCharge;
+import io.sluicemq.broker.queue.entry.CompactLongIntMap;
 import io.sluicemq.broker.queue.entry.QueueEntry;
 import java.nio.ByteBuffer;
 import org.jspecify.annotations.Nullable;
 
-/** A message with a future delivery time; only an index entry if it is in the journal. */
+/** A message with a future delivery time or in a redelivery delay; only an index entry if it is in the journal. */
 public final class ScheduledMessage implements Comparable<ScheduledMessage> {
 
     /** Heap size with its node in the sorted set, excluding the message. */
@@ -27,12 +28,13 @@ public final class ScheduledMessage implements Comparable<ScheduledMessage> {
     private final int headerBytes;
     private final int bodyBytes;
     private final long expiresAtMillis;
-    private final long notBeforeMillis;
+    private long notBeforeMillis;
     /** Null if the message is in the journal. */
     private @Nullable Message message;
     /** Its charge to accounts other than the queue's; may be null. */
     private @Nullable MessageCapacityCharge charge;
     private long arrivalOrder = UNNUMBERED;
+    private @Nullable DelayedRedelivery redelivery;
 
     public ScheduledMessage(
             int level, long location, int portion, int headerBytes, int bodyBytes, long expiresAtMillis,
@@ -112,6 +114,17 @@ public final class ScheduledMessage implements Comparable<ScheduledMessage> {
         this.arrivalOrder = arrivalOrder;
     }
 
+    /** Returns null unless the message waits for the end of a redelivery delay. */
+    public @Nullable DelayedRedelivery redelivery() {
+        return redelivery;
+    }
+
+    /** Makes it a delayed redelivery with a new delivery time. It must not be in a {@link ScheduledIndex}. */
+    public void delay(DelayedRedelivery state, long untilMillis) {
+        redelivery = state;
+        notBeforeMillis = Math.clamp(untilMillis, 1, MAX_DUE_MILLIS);
+    }
+
     /** Converts an entry that {@linkplain QueueEntry#isScheduled is scheduled}. */
     public static ScheduledMessage of(QueueEntry entry, int level) {
         Message message = entry.queuedMessage();
@@ -127,6 +140,7 @@ public final class ScheduledMessage implements Comparable<ScheduledMessage> {
                 new ScheduledMessage(stored.level(), stored.location(), stored.portion(), stored.headerBytes(),
                         stored.bodyBytes(), stored.expiresAtMillis(), stored.notBeforeMillis(), null, null);
         entry.arrivalOrder = stored.sequence();
+        entry.redelivery = stored.redelivery();
         return entry;
     }
 
@@ -137,7 +151,7 @@ public final class ScheduledMessage implements Comparable<ScheduledMessage> {
 
     public IndexEntry toIndexEntry() {
         return new IndexEntry(arrivalOrder, location, portion, headerBytes, bodyBytes, expiresAtMillis, level,
-                notBeforeMillis);
+                notBeforeMillis, CompactLongIntMap.ABSENT, redelivery);
     }
 
     /** Returns an object that serves only to search a {@link ScheduledIndex}. */

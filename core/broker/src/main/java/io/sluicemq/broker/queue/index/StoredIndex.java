@@ -107,6 +107,11 @@ public abstract class StoredIndex {
         return Math.min(store.leafEntries(), MAX_FAN_OUT);
     }
 
+    /** Returns whether entries stay in memory because the journal has refused their block. */
+    public final boolean awaitsJournal() {
+        return awaitsJournal;
+    }
+
     public final IndexBlock.Totals totals() {
         return totals;
     }

@@ -11,6 +11,7 @@ import io.sluicemq.broker.queue.entry.QueueEntry;
 import io.sluicemq.broker.queue.index.IndexBlock;
 import io.sluicemq.broker.queue.index.PagedIndex;
 import io.sluicemq.broker.queue.index.ReadyMessages;
+import io.sluicemq.broker.queue.index.ResidentMessageList;
 import io.sluicemq.broker.queue.index.ScheduledMessage;
 import io.sluicemq.broker.queue.pending.QueueState;
 import io.sluicemq.broker.resource.capacity.Charges;
@@ -43,6 +44,8 @@ public final class QueuePager {
     /** Resident ready messages above which new ones are paged. */
     static final int MAX_RESIDENT = 4096;
 
+    /** Fewer requeued messages stay resident, because paging one out also pages out the messages behind it. */
+    private static final int MIN_REQUEUED = 256;
     private static final int READ_AHEAD_THRESHOLD = 1024;
 
     private static final int BATCH = 1024;
@@ -634,6 +637,12 @@ public final class QueuePager {
             last = ready.last(level);
         }
         return pagedOut;
+    }
+
+    /** Returns whether a returned message must be paged out, because many others are resident beyond the queue's share. */
+    public boolean hasTooManyRequeued(QueueEntry entry) {
+        return entry.hasRecord() && ready.residents(ready.level(entry)) instanceof ResidentMessageList residents
+                && residents.requeuedCount() >= MIN_REQUEUED && exceedsShare();
     }
 
     /** Reinserts a requeued message into the paged index. */

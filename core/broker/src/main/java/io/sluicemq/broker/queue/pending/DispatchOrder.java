@@ -32,6 +32,9 @@ public interface DispatchOrder extends MessageObserver {
     /** Called when a new message has received its sequence number, unless the message is only in the journal. */
     void onAppended(Message message, int level, long sequence);
 
+    /** Called when a delayed message joins the scheduled ones. It returns as another entry. */
+    void onScheduled(QueueEntry entry);
+
     /** Called just before an unacknowledged or delayed message is ready again. */
     void onReadyAgain(QueueEntry entry);
 

@@ -372,6 +372,17 @@ public abstract class QueueState implements QueueEntryOwner, TopicRing.Member {
     /** Returns an entry that {@linkplain QueueEntry#isScheduled is scheduled} to the scheduled messages. */
     public abstract void reschedule(QueueEntry entry);
 
+    /**
+     * Lets a returned message wait for its redelivery among the scheduled ones, in place of its entry.
+     *
+     * @param fixed whether its consumer has chosen the delay
+     * @return false if the journal has no capacity for that
+     */
+    public abstract boolean tryScheduleRedelivery(QueueEntry entry, long delayMillis, boolean fixed);
+
+    /** Makes an entry ready at the end of its redelivery delay. The caller must dispatch afterwards. */
+    public abstract void requeue(QueueEntry entry);
+
     /** Called after each journal read or scan, and after the back-off that follows a failed read. */
     public abstract void onReadCompleted();
 

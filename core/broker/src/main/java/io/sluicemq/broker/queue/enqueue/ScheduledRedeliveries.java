@@ -1,0 +1,225 @@
+package io.sluicemq.broker.queue.enqueue;
+
+import static java.util.Objects.requireNonNull;
+
+import io.sluicemq.api.message.Message;
+import io.sluicemq.base.LoopOwned;
+import io.sluicemq.broker.queue.context.QueueJournal;
+import io.sluicemq.broker.queue.entry.QueueEntry;
+import io.sluicemq.broker.queue.index.DelayedRedelivery;
+import io.sluicemq.broker.queue.index.IndexBlockStore;
+import io.sluicemq.broker.queue.index.PagedDeliveryCounts;
+import io.sluicemq.broker.queue.index.PagedIndex;
+import io.sluicemq.broker.queue.index.ScheduledIndex;
+import io.sluicemq.broker.queue.index.ScheduledMessage;
+import io.sluicemq.broker.queue.paging.QueuePager;
+import io.sluicemq.broker.queue.pending.DispatchOrder;
+import io.sluicemq.broker.queue.pending.QueueState;
+import java.io.IOException;
+import java.util.ArrayList;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The returned messages that wait for the end of their redelivery delay among the scheduled ones, so that they need no
+ * heap (decision 0860). A message is read when it is due, and then requeued like one that has stayed in memory.
+ *
+ * <p>It resumes its place unless a recovery or a repair has renumbered the ready messages. Then it joins their end.
+ */
+@LoopOwned
+public final class ScheduledRedeliveries {
+    /** The most messages that one step reads or reschedules. */
+    private static final int BATCH = 128;
+
+    private final QueueState queue;
+    private final QueuePager pager;
+    private final ScheduledDeliveryHandler scheduled;
+    /** The first order of arrival that was not recovered, and the first whose sequence number is valid. */
+    private final long firstCounted;
+    private long firstWithPlace;
+
+    private int size;
+    private long bodyBytes;
+    /** The first message that has yet to follow a changed back-off; null if there is none. */
+    private @Nullable ScheduledMessage outdated;
+
+    ScheduledRedeliveries(QueueState queue, QueuePager pager, ScheduledDeliveryHandler scheduled, long firstOwnOrder) {
+        this.queue = queue;
+        this.pager = pager;
+        this.scheduled = scheduled;
+        this.firstCounted = firstOwnOrder;
+        this.firstWithPlace = firstOwnOrder;
+    }
+
+    private ScheduledIndex index() {
+        return requireNonNull(scheduled.index());
+    }
+
+    /** Returns the number of messages, without the recovered ones. */
+    int size() {
+        return size;
+    }
+
+    long bodyBytes() {
+        return bodyBytes;
+    }
+
+    /** Call when no message is scheduled any more. */
+    void onEmpty() {
+        size = 0;
+        bodyBytes = 0;
+    }
+
+    /** Makes the messages that are delayed now join the end of the queue. */
+    public void forgetPlaces() {
+        firstWithPlace = scheduled.nextArrivalOrder();
+    }
+
+    /** See {@link QueueState#tryScheduleRedelivery}. */
+    public boolean tryAdd(QueueEntry entry, long delayMillis, boolean fixed) {
+        if (queue.memory().isLow() && scheduled.index() instanceof ScheduledIndex index && index.awaitsJournal()) {
+            return false;
+        } else if (!entry.hasRecord() && !tryWrite(entry) && entry.refusedBy() != null) {
+            return false; // its marks need a position
+        }
+        long now = queue.clock().millis();
+        int count = entry.redelivered() ? entry.deliveryCount() : PagedDeliveryCounts.ACQUIRED;
+        ScheduledMessage delayed = ScheduledMessage.of(entry, queue.ready().level(entry));
+        delayed.delay(new DelayedRedelivery(entry.sequence(), fixed ? DelayedRedelivery.FIXED_DELAY : now, count),
+                now + delayMillis);
+        queue.undeliverable().onPagedOut(entry, entry.position());
+        if (queue.order() instanceof DispatchOrder order) {
+            order.onScheduled(entry);
+        }
+        size++;
+        bodyBytes += delayed.bodyBytes();
+        scheduled.addInPlaceOf(entry, delayed);
+        return true;
+    }
+
+    private boolean tryWrite(QueueEntry entry) {
+        long position = queue.journal().writeTransient(entry.queuedMessage());
+        if (position >= 0) {
+            entry.setRecord(position + PagedIndex.TRANSIENT, queue.journal().lastRecordBytes());
+        }
+        return position >= 0;
+    }
+
+    /**
+     * Ends a delay without dispatching, and returns the sequence number of the message.
+     *
+     * @param content a placeholder if the message cannot be read
+     */
+    public long requeue(ScheduledMessage delayed, Message content) {
+        DelayedRedelivery state = requireNonNull(delayed.redelivery());
+        if (delayed.arrivalOrder() >= firstCounted) {
+            size--;
+            bodyBytes -= delayed.bodyBytes();
+        }
+        long sequence = delayed.arrivalOrder() >= firstWithPlace
+                ? state.sequence()
+                : queue.ready().takeSequence(delayed.level());
+        long key = delayed.message() == null ? delayed.location() : PagedIndex.pinnedKey(delayed.level(), sequence);
+        queue.journaled().counts().load(key, state.deliveryCount());
+        scheduled.replace(delayed, content, () -> queue.requeue(
+                pager.mapper().toEntry(content, sequence, key, delayed.portion(), delayed.expiresAtMillis())));
+        return sequence;
+    }
+
+    /** Reads and requeues the first messages that are due. The first scheduled message must be one of them. */
+    void readDue(long nowMillis, Runnable onDone) {
+        List<ScheduledMessage> due = new ArrayList<>();
+        long bytes = 0;
+        for (ScheduledMessage each : index().listFrom(ScheduledMessage.BEFORE_ALL, BATCH)) {
+            if (each.dueAtMillis() > nowMillis || (bytes > 0 && bytes + each.sizeBytes() > pager.scanBytes())) {
+                break;
+            } else if (each.redelivery() != null && each.message() == null) {
+                due.add(each);
+                bytes += each.sizeBytes();
+            }
+        }
+        DueRead read = new DueRead(due, onDone);
+        queue.journal().read(read.positions, due.size(), bytes, read);
+    }
+
+    private final class DueRead implements QueueJournal.MessageReadCallback {
+        private final List<ScheduledMessage> due;
+        private final long[] positions;
+        private final Runnable onDone;
+        private final List<Message> messages = new ArrayList<>();
+
+        DueRead(List<ScheduledMessage> due, Runnable onDone) {
+            this.due = due;
+            this.positions = due.stream().mapToLong(each -> PagedIndex.position(each.location())).toArray();
+            this.onDone = onDone;
+        }
+
+        @Override
+        public void onMessage(Message message) {
+            messages.add(message);
+        }
+
+        @Override
+        public void onComplete(int read, @Nullable IOException failure) {
+            for (int i = 0; i < read; i++) {
+                if (stillDue(i) instanceof ScheduledMessage each) {
+                    requeue(each, messages.get(i));
+                }
+            }
+            // Unless compaction has moved the record, its page-in reports the failure.
+            if (failure != null && read < due.size() && stillDue(read) instanceof ScheduledMessage each
+                    && PagedIndex.position(each.location()) == positions[read]) {
+                requeue(each, Message.placeholder(each.level() + queue.options().priorityOffset(), each.headerBytes(),
+                        each.bodyBytes()));
+            }
+            queue.onRedeliveriesChanged();
+            onDone.run();
+        }
+
+        private @Nullable ScheduledMessage stillDue(int number) {
+            return scheduled.isHeld() || due.get(number).dueAtMillis() > queue.clock().millis()
+                    ? null
+                    : index().get(due.get(number));
+        }
+    }
+
+    /** Applies the queue's current back-off to the messages, except at a consumer's request. */
+    public void reschedule() {
+        if (outdated == null) {
+            queue.jobs().execute(this::rescheduleNext);
+        }
+        outdated = ScheduledMessage.BEFORE_ALL;
+    }
+
+    /** A message whose delay has grown is visited again, without a further change. */
+    private void rescheduleNext() {
+        ScheduledMessage from = requireNonNull(outdated);
+        List<ScheduledMessage> next = index().listFrom(from, BATCH);
+        if (!next.isEmpty()) {
+            outdated = ScheduledMessage.key(next.getLast().dueAtMillis(), next.getLast().arrivalOrder() + 1);
+            next.forEach(this::applyBackOff);
+            scheduled.startTimer();
+            queue.jobs().execute(this::rescheduleNext);
+        } else if (index().isStoredFrom(from)) {
+            index().loadFrom(from, loaded -> {
+                if (loaded) {
+                    rescheduleNext();
+                } else {
+                    queue.jobs().schedule(IndexBlockStore.RETRY_NANOS, this::rescheduleNext);
+                }
+            });
+        } else {
+            outdated = null;
+        }
+    }
+
+    private void applyBackOff(ScheduledMessage each) {
+        if (each.redelivery() instanceof DelayedRedelivery state
+                && state.failedAtMillis() != DelayedRedelivery.FIXED_DELAY) {
+            index().remove(each);
+            each.delay(state, state.failedAtMillis()
+                    + queue.options().redelivery().delayMillis(Math.max(0, state.deliveryCount())));
+            index().add(each);
+        }
+    }
+}
