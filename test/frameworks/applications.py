@@ -38,15 +38,20 @@ def compile_java(sources, class_path, output):
                     "-d", output, *sources], check=True)
 
 
-@functools.cache
-def spring_java():
-    libraries, classes = HERE / "target" / "classpath", HERE / "target" / "classes"
+def spring_libraries():
+    libraries = HERE / "target" / "classpath"
     if not libraries.exists() or libraries.stat().st_mtime < (HERE / "pom.xml").stat().st_mtime:
         subprocess.run([shutil.which("mvn") or HERE / "../../mvnw", "-q", "-B", "-f", HERE / "pom.xml", "dependency:build-classpath",
                         f"-Dmdep.outputFile={libraries}"], stdin=subprocess.DEVNULL, check=True)
         libraries.touch()  # Maven does not rewrite an unchanged file
-    compile_java(HERE.glob("java/*.java"), libraries.read_text(), classes)
-    return [*JAVA, "-cp", f"{classes}:{libraries.read_text()}"]
+    return libraries.read_text()
+
+
+@functools.cache
+def spring_java():
+    classes = HERE / "target" / "classes"
+    compile_java(HERE.glob("java/*.java"), spring_libraries(), classes)
+    return [*JAVA, "-cp", f"{classes}:{spring_libraries()}"]
 
 
 class Celery(WorkerScenario):

@@ -89,9 +89,9 @@ class Environment:
     def log(self, name):
         return (self.directory / f"{name}.log").read_text(errors="replace")
 
-    def start_broker(self, *options):
+    def start_broker(self, *options, **variables):
         self.start("broker", [self.launcher, "serve", "--data", "data", "--port", str(self.port),
-                              "--set", f"http.port={self.http_port}", *options])
+                              "--set", f"http.port={self.http_port}", *options], **variables)
         self.broker_starts += 1
         self.wait_for("the broker's starts", lambda: self.log("broker").count("SluiceMQ ready"), self.broker_starts)
 

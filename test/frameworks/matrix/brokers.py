@@ -1,0 +1,265 @@
+"""SluiceMQ and its peer, behind the operations that the columns need."""
+
+import fcntl
+import getpass
+import json
+import os
+import re
+import shutil
+import subprocess
+import tempfile
+import threading
+import time
+import urllib.error
+import urllib.parse
+import urllib.request
+from pathlib import Path
+
+from applications import JDK
+from cell import OracleFailed, wait_until
+from harness import DEADLINE_SECONDS, expect, free_ports
+from launcher import slow_disk
+
+KIB, MIB = 1 << 10, 1 << 20
+
+
+class Broker:
+    """The part of the HTTP API that both brokers have."""
+
+    def __init__(self, environment):
+        self.environment = environment
+        self.api = environment.api
+        self.cache = {}
+        self.lock = threading.Lock()
+
+    def cached(self, path):
+        """All cells poll, so they share the responses."""
+        with self.lock:
+            if path not in self.cache or time.monotonic() > self.cache[path][1] + 0.3:
+                self.cache[path] = self.api(path), time.monotonic()
+            return self.cache[path][0]
+
+    def ports(self):
+        return dict.fromkeys(["port", "mqtt-port", "stomp-port"], self.environment.port)
+
+    def is_alive(self):
+        return self.environment.processes["broker"].poll() is None
+
+    def check_alive(self):
+        if not self.is_alive():
+            cause = " with an OutOfMemoryError" if "OutOfMemoryError" in self.environment.log("broker") else ""
+            raise OracleFailed("broker failed", f"the broker exited{cause}")
+
+    def add_virtual_host(self, name):
+        self.api(f"vhosts/{name}", {}, "PUT")
+
+    def queue(self, vhost, name):
+        return next((each for each in self.cached("queues") if (each["vhost"], each["name"]) == (vhost, name)), {})
+
+    def take(self, vhost, queue):
+        request = {"count": 50, "ackmode": "ack_requeue_false", "encoding": "auto"}
+        return [message["payload"] for message in self.api(f"queues/{vhost}/{queue}/get", request)]
+
+    def delete(self, path):
+        try:
+            self.api(path, method="DELETE")
+        except urllib.error.HTTPError as error:
+            if error.code != 404:
+                raise
+
+    def restart(self):
+        process = self.environment.processes["broker"]
+        process.terminate()
+        process.wait(DEADLINE_SECONDS)
+        self.start_process()
+
+
+class SluiceMq(Broker):
+    name = "SluiceMQ"
+
+    # Caches with their own bounds, and what the measurement itself uses.
+    NOT_ACCOUNTS = re.compile("event-loop-time|message-memory|http-|duplicate-ids|producer-sequences")
+    # The JVM keeps the classes, pools and histories that the first episode has needed.
+    HEAP_TOLERANCE = 8 * MIB
+    # A queue that has paged keeps the structures of its index.
+    EMPTY_INDEX = 512
+    # Compaction leaves this many segments, beside the current one and the spare.
+    SEGMENTS = 8 + 2
+
+    def __init__(self, environment, optimize):
+        super().__init__(environment)
+        self.optimize = optimize
+
+    def start(self, column):
+        self.settings = [word for setting in column.settings for word in ("--set", setting)]
+        # On a small machine, the optimizing compiler would take the processors from the programs.
+        self.variables = {"SLUICEMQ_JAVA_OPTS": column.memory + ("" if self.optimize else " -XX:TieredStopAtLevel=1")}
+        if column.slow_disk:
+            self.variables["LD_PRELOAD"] = slow_disk()
+        self.start_process()
+
+    def start_process(self):
+        self.environment.start_broker(*self.settings, **self.variables)
+
+    def version(self):
+        return re.search(r"SluiceMQ (\S+) on Java", self.environment.log("broker"))[1]
+
+    def diagnosis(self):
+        try:
+            return json.dumps(self.api("why?resources=true"), indent=2)
+        except OSError as error:
+            return str(error)
+
+    def check_log(self):
+        if error := re.search(r" ERROR .*", self.environment.log("broker")):
+            raise OracleFailed("broker failed", f"the broker logged{error[0]}")
+
+    def set_limit(self, pattern, settings):
+        self.api(f"address-settings/{urllib.parse.quote(pattern)}", settings, "PUT")
+
+    def block(self, pattern, messages):
+        self.set_limit(pattern, {"max-size-messages": str(messages), "address-full-policy": "block"})
+
+    def remove_limit(self, pattern):
+        self.delete(f"address-settings/{urllib.parse.quote(pattern)}")
+
+    def is_blocked(self, cell):
+        """Whether `why` names the full address of the cell."""
+        return any(each["vhost"] == cell.vhost and each["limits"]["policy"] == "block" for each in self.cached("why")["addresses"])
+
+    def is_rate_limited(self, cell):
+        return any((each["vhost"], each["reason"]) == (cell.vhost, "rate_limit") for each in self.cached("why")["waits"])
+
+    def is_at_disk_limit(self, cell):
+        return any(holder["limited"] and holder["vhost"] == cell.vhost
+                   for each in self.cached("why")["resources"] if each["resource"] == "disk" for holder in each["holders"])
+
+    def leave_disk_limit(self):
+        """The workers end this state themselves."""
+
+    def metrics(self, pattern):
+        with urllib.request.urlopen(f"http://127.0.0.1:{self.environment.http_port}/metrics", timeout=DEADLINE_SECONDS) as response:
+            return {name: float(value) for name, value in re.findall(rf"(?m)^sluicemq_({pattern}) (\S+)$", response.read().decode())}
+
+    def alarm_seconds(self):
+        return sum(self.metrics("resource_alarm_seconds_total").values())
+
+    def paged_bytes(self):
+        return sum(self.metrics("page_out_bytes_total").values())
+
+    def accounts(self):
+        """The total of message memory lags behind the event loops, so their exact sum replaces it."""
+        values = self.metrics(r"resource_used\S+|memory_used_bytes|journal_retained_bytes|journal_segments|parked_bytes|messages_parked")
+        return {name: value for name, value in values.items() if not self.NOT_ACCOUNTS.search(name)}
+
+    def live_heap(self):
+        """The histogram follows a full collection."""
+        histogram = subprocess.run([JDK / "jcmd", "-J-XX:TieredStopAtLevel=1", str(self.environment.processes["broker"].pid), "GC.class_histogram"],
+                                   capture_output=True, text=True, timeout=DEADLINE_SECONDS, check=True).stdout
+        with open(self.environment.directory / "histograms.log", "a") as log:
+            log.write("\n".join(histogram.splitlines()[:40]) + "\n")
+        return int(histogram.split()[-1])
+
+    def mark_start(self):
+        self.start_accounts = {**self.accounts(), "journal_segments": self.SEGMENTS}
+        self.start_accounts["memory_used_bytes"] += self.EMPTY_INDEX * len(self.api("queues"))
+        self.start_heap = self.live_heap()
+
+    def await_start_state(self):
+        """This is the oracle for accumulation."""
+        excess = []
+
+        def is_back():
+            excess[:] = [f"{name} grew from {self.start_accounts.get(name, 0):.0f} to {value:.0f}"
+                         for name, value in self.accounts().items() if value > self.start_accounts.get(name, 0)]
+            if not excess and (heap := self.live_heap()) > self.start_heap + self.HEAP_TOLERANCE:
+                excess.append(f"the live heap grew from {self.start_heap // KIB} to {heap // KIB} KiB")
+                time.sleep(5)  # each measurement stops the broker
+            return not excess
+
+        wait_until(is_back, "accumulates", lambda: "; ".join(excess), self.check_alive)
+
+
+class RabbitMq(Broker):
+    """RabbitMQ has no limit that blocks the producers of one queue, so its alarms stand for such limits."""
+
+    name = "RabbitMQ"
+    # The tests of test/interop use the same installation and lock.
+    PREFIX = Path.home() / ".cache" / "sluicemq-peers" / "rabbitmq-4.2"
+    PROGRAMS = {"celery", "spring-amqp", "pika", "amqplib", "amqp091-go", "paho", "stomp"}
+
+    @classmethod
+    def install(cls):
+        with open(Path(tempfile.gettempdir()) / f"sluicemq-{getpass.getuser()}-{cls.PREFIX.name}.lock", "w") as lock:
+            fcntl.lockf(lock, fcntl.LOCK_EX)
+            if not cls.PREFIX.exists():
+                expect(shutil.which("micromamba"), f"Missing prerequisite: micromamba, or rabbitmq-server=4.2 in {cls.PREFIX}")
+                subprocess.run(["micromamba", "create", "-y", "-q", "-p", cls.PREFIX, "-c", "conda-forge", "rabbitmq-server=4.2"], check=True)
+
+    def start(self, column):
+        self.install()
+        self.limits, self.alarm_lock = set(), threading.Lock()
+        environment, directory = self.environment, self.environment.directory
+        self.mqtt_port, self.stomp_port, mapper, distribution = [
+            port for port in free_ports(6) if port not in (environment.port, environment.http_port)][:4]
+        (directory / "plugins").write_text("[rabbitmq_management,rabbitmq_mqtt,rabbitmq_stomp].")
+        (directory / "rabbitmq.conf").write_text(
+            f"management.tcp.ip = 127.0.0.1\nmanagement.tcp.port = {environment.http_port}\ncollect_statistics_interval = 500\n"
+            f"mqtt.listeners.tcp.1 = 127.0.0.1:{self.mqtt_port}\nstomp.listeners.tcp.1 = 127.0.0.1:{self.stomp_port}\n")
+        self.variables = {
+            "PATH": f"{self.PREFIX / 'bin'}:{os.environ['PATH']}", "HOME": directory, "ERL_EPMD_PORT": str(mapper),
+            "RABBITMQ_NODENAME": "sluicemq-peer@localhost", "RABBITMQ_NODE_IP_ADDRESS": "127.0.0.1", "RABBITMQ_NODE_PORT": str(environment.port),
+            "RABBITMQ_DIST_PORT": str(distribution), "RABBITMQ_MNESIA_BASE": directory / "data", "RABBITMQ_LOG_BASE": directory,
+            "RABBITMQ_SERVER_ADDITIONAL_ERL_ARGS": "-kernel inet_dist_use_interface {127,0,0,1} +sbwt none +sbwtdcpu none +sbwtdio none",
+            "RABBITMQ_ENABLED_PLUGINS_FILE": directory / "plugins", "RABBITMQ_CONFIG_FILE": directory / "rabbitmq.conf",
+            "RABBITMQ_CONF_ENV_FILE": "/dev/null", "RUNNING_UNDER_SYSTEMD": "true"}  # the last makes the script exec the Erlang VM
+        # A port mapper that the node started itself would outlive it.
+        environment.start("epmd", [self.PREFIX / "bin/epmd", "-address", "127.0.0.1"], **self.variables)
+        self.start_process()
+
+    def start_process(self):
+        self.environment.start("broker", [self.PREFIX / "bin/rabbitmq-server"], **self.variables)
+        self.environment.broker_starts += 1
+        self.environment.wait_for("RabbitMQ's starts", lambda: self.environment.log("broker").count(" completed with "),
+                                  self.environment.broker_starts)
+
+    def control(self, *arguments):
+        subprocess.run([self.PREFIX / "bin/rabbitmqctl", "-q", *arguments], env=self.environment.variables(**self.variables),
+                       stdin=subprocess.DEVNULL, timeout=DEADLINE_SECONDS, check=True)
+
+    def version(self):
+        return self.api("overview")["rabbitmq_version"]
+
+    def ports(self):
+        return {"port": self.environment.port, "mqtt-port": self.mqtt_port, "stomp-port": self.stomp_port}
+
+    def queue(self, vhost, name):
+        return super().queue(vhost, re.sub(r"^amq\.mqtt\.session\.(.*)", r"mqtt-subscription-\1qos1", name))
+
+    def diagnosis(self):
+        return json.dumps(self.api("connections"), indent=2)
+
+    def block(self, pattern, messages):
+        with self.alarm_lock:
+            if not self.limits:
+                self.control("set_disk_free_limit", "1000000GB")
+            self.limits.add(pattern)
+
+    def remove_limit(self, pattern):
+        with self.alarm_lock:
+            self.limits.discard(pattern)
+            if not self.limits:
+                self.control("set_disk_free_limit", "50MB")
+
+    def is_blocked(self, cell):
+        return self.cached("nodes")[0]["disk_free_alarm"]
+
+    def is_at_disk_limit(self, cell):
+        """Raises the alarm at the backlog at which SluiceMQ blocks."""
+        if cell.queue().get("messages", 0) * (cell.row.job_bytes + 220) < 44 * MIB:
+            return False
+        self.block(None, None)
+        return True
+
+    def leave_disk_limit(self):
+        self.remove_limit(None)
