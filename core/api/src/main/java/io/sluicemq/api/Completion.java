@@ -37,6 +37,11 @@ public abstract class Completion implements Runnable {
         return loop;
     }
 
+    /** Returns false if no client learns the result, so that none would send the message again. */
+    public boolean isAwaited() {
+        return true;
+    }
+
     /** Counts this completion in the owning loop's metrics, only once. Call on that loop, before it completes. */
     public final void trackWith(ConfirmMetrics.Scope scope) {
         if (confirmMetrics == null) { // a send to several destinations has one completion

@@ -152,9 +152,13 @@ public enum LogEvent {
                     + " (`uncooperative-producers`). At most one line per 10 s.",
             "See `SMQ3103`."),
     PARKED_MESSAGES_DROPPED(3105, Level.INFO,
-            "A blocked producer disconnected, and its parked, unconfirmed messages were dropped. At most one line"
-                    + " per 30 s per event loop.",
-            "None, if the producer uses confirms and resends."),
+            "A blocked producer disconnected, and its parked messages that awaited a confirm or a commit were dropped."
+                    + " At most one line per 30 s per event loop.",
+            "None, if the producer resends."),
+    ORPHANED_PUBLISHES_DROPPED(3106, Level.WARN,
+            "Blocked publishes without a confirm were dropped, because the broker could not keep them after their"
+                    + " connection. The line gives the cause. At most one line per 10 s per event loop.",
+            "The sender will not resend them. Drain the address, and let the application use confirms."),
     BLOCKED_PUBLISH_UNREADABLE(3128, Level.ERROR,
             "A blocked, unconfirmed publish could not be read back from the journal and was rejected.",
             "Check the disk. The producer receives an error and can send the message again."),

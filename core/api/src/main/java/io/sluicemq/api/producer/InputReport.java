@@ -35,4 +35,10 @@ public interface InputReport {
 
     /** Reports the end of a read, after its {@linkplain ProducerOperations#addBufferedBytes buffered bytes}. */
     void onReadProcessed();
+
+    /**
+     * Reports that the client has closed its socket. Nothing can be gained by stopping it, so the permit lets the protocol
+     * process the input that has been read, within an allowance. Blocked commits fail.
+     */
+    void onPeerClosed();
 }

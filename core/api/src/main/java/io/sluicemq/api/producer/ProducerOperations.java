@@ -72,8 +72,9 @@ public interface ProducerOperations {
             ProducerCredits.Listener listener);
 
     /**
-     * Drops blocked publishes, failing their completions with {@link BrokerError.Unavailable}, and fails blocked
-     * commits. A closing connection calls this before it waits for outstanding confirms.
+     * Drops the blocked publishes that await a confirm, failing their completions with {@link BrokerError.Unavailable},
+     * and fails blocked commits. Those of a {@link ClientProducer} that await none stay in line, also after the session
+     * has closed. A closing connection calls this before it waits for outstanding confirms.
      */
     void abortBlockedPublishes();
 

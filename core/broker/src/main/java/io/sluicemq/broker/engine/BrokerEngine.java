@@ -450,6 +450,7 @@ public final class BrokerEngine implements LinkBroker {
      */
     public void beginStop() {
         hosts.values().forEach(VirtualHost::markStopping);
+        Arrays.stream(sessions).forEach(SessionRegistry::beginStop);
     }
 
     /** See {@link MaintenanceDrain#begin}. May be called from any thread. */

@@ -38,6 +38,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.function.Consumer;
+import java.util.function.Predicate;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
@@ -77,6 +78,7 @@ public final class AdmissionController {
     private int blockedProducers;
     private long blockedBytes;
     private boolean retryScheduled;
+    private boolean orphaned;
 
     private InputBudget.@Nullable Account input;
     /** Null if no rate limit can apply. */
@@ -85,6 +87,7 @@ public final class AdmissionController {
     private @Nullable PublishDeferrer deferrer;
     /** Null until a request watches its predecessors. */
     private @Nullable PredecessorWatch watch;
+    private @Nullable Runnable observer;
 
     /** @param internal whether the requests are the broker's own, which gates serve before producers */
     public AdmissionController(
@@ -379,6 +382,14 @@ public final class AdmissionController {
             memory.adjustParked(deltaBytes);
         }
         memory.adjust(deltaBytes, largeDeltaBytes);
+        if (observer != null) {
+            observer.run();
+        }
+    }
+
+    /** Sets the task that follows each {@link #charge}. It must not change the line. */
+    public void observe(@Nullable Runnable task) {
+        observer = task;
     }
 
     /**
@@ -510,10 +521,10 @@ public final class AdmissionController {
         end(List.copyOf(blockedRequests(key)), AdmissionRequest::onCancelled);
     }
 
-    /** Cancels all requests that have reserved no capacity, and returns the number of the parked ones. */
-    public int close() {
-        return (int) end(blockedRequests(), AdmissionRequest::onCancelled).stream().filter(AdmissionRequest::isParked)
-                .count();
+    /** Cancels the selected requests that have reserved no capacity, and returns the number of the parked ones. */
+    public int cancelIf(Predicate<AdmissionRequest> filter) {
+        return (int) end(blockedRequests().stream().filter(filter).toList(), AdmissionRequest::onCancelled).stream()
+                .filter(AdmissionRequest::isParked).count();
     }
 
     /** Ends and returns those of the requests that still wait without capacity, and then retries their successors. */
@@ -574,7 +585,7 @@ public final class AdmissionController {
     /** Returns the name under which {@code why} shows the producer of a request with this key. */
     public String describe(AdmissionRequest request, Object key) {
         if (request.producer() instanceof Producer producer) {
-            return producer.description();
+            return producer.description() + (orphaned ? " (disconnected)" : "");
         }
         if (request.deferredIn() != null) {
             return "deferred messages";
@@ -591,6 +602,11 @@ public final class AdmissionController {
     public void attach(InputBudget.Account account, SessionRateLimits limits) {
         input = account;
         rates = limits;
+    }
+
+    /** Makes {@link #describe} say that the connection has ended. */
+    public void markOrphaned() {
+        orphaned = true;
     }
 
     private @Nullable RateClaim newClaim() {

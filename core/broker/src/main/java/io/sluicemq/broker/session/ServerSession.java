@@ -408,7 +408,7 @@ public final class ServerSession
         if (loginMonitor != null) {
             loginMonitor.close();
         }
-        producers.flow().alarm().close();
+        producers.flow().beginClose();
         registry.onClosed(this);
         parts.forEach(HostExtension.SessionPart::close);
         budget.close();
@@ -553,6 +553,14 @@ public final class ServerSession
     @Override
     public void recordRefusal(BrokerError error) {
         interventions().onRefusal(error);
+    }
+
+    void recordDrop(String cause) {
+        interventions().onDrop(cause);
+    }
+
+    boolean ownsNames() {
+        return !clientId.isEmpty() || !ownedQueues.isEmpty();
     }
 
     private SessionInterventions interventions() {

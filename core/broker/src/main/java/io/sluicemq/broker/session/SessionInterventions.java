@@ -29,6 +29,10 @@ final class SessionInterventions {
         unreported = record(InterventionReason.of(error));
     }
 
+    void onDrop(String cause) {
+        record(InterventionReason.ofDroppedPublishes(cause));
+    }
+
     void onClose(CloseReason reason, String name, String text, long limit) {
         long now = session.loop().currentTimeMillis();
         if ((reason == CloseReason.CONNECTION_LOST || reason == CloseReason.QUEUE_DELETED)

@@ -614,13 +614,42 @@ public final class SessionProducers
         storage.loop().assertCurrent();
         flow.permit().close();
         List.copyOf(credits).forEach(CreditReservation::close);
-        int dropped = flow.admission().close();
+        int dropped = flow.abortBlocked();
         if (dropped > 0) {
             registry.logDropped(session, dropped);
         }
     }
 
-    /** Releases the buffered bytes and drops what is blocked. */
+    @Override
+    public boolean ownsNames() {
+        return session.ownsNames();
+    }
+
+    @Override
+    public @Nullable String whyUnserved() {
+        if (host.isDeleted()) {
+            return "its virtual host was deleted";
+        } else if (host.freeze().isFrozen()) {
+            return "its virtual host is being moved";
+        }
+        return host.isStopping() ? "the broker is stopping" : null;
+    }
+
+    @Override
+    public void useHost(boolean begins) {
+        if (begins) {
+            host.freeze().enter();
+        } else {
+            host.freeze().leave();
+        }
+    }
+
+    @Override
+    public void recordDrop(String cause) {
+        session.recordDrop(cause);
+    }
+
+    /** Releases the buffered bytes, and drops what is blocked unless it is orphaned. */
     void close() {
         addBufferedBytes(-flow.alarm().bufferedBytes());
         addUnreadBytes(-flow.unreadBytes());

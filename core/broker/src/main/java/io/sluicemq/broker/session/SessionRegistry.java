@@ -25,7 +25,9 @@ import io.sluicemq.broker.eventloop.LoopContext;
 import io.sluicemq.broker.eventloop.LoopQueries;
 import io.sluicemq.broker.eventloop.QueueProxy;
 import io.sluicemq.broker.flow.credit.CreditRegistry;
+import io.sluicemq.broker.flow.publish.OrphanedLines;
 import io.sluicemq.broker.flow.publish.SessionFlow;
+import io.sluicemq.broker.flow.publish.SessionOrphans;
 import io.sluicemq.broker.flow.publish.SpoolReader;
 import io.sluicemq.broker.host.VirtualHost;
 import io.sluicemq.broker.routing.MessageRouter;
@@ -68,11 +70,14 @@ public final class SessionRegistry {
             LoopContext context, CreditRegistry credits, SessionRegistry[] peers) {
         this.context = context;
         this.flow = new SessionFlow.Shared(context.tasks(), context.storage(), context.memory(), context.metrics(),
-                new SpoolReader(context.storage()), new LogRateLimiter(TimeUnit.SECONDS.toNanos(10)));
+                new SpoolReader(context.storage()),
+                new OrphanedLines(context.loop(), context.memory().input(), context.counters()),
+                new LogRateLimiter(TimeUnit.SECONDS.toNanos(10)));
         this.credits = credits;
         this.peers = peers;
         context.alarms().listener(
-                new RepeatableJob(context.loop().jobs(Holder.BROKER), sessions::size, this::refreshAlarms)::request);
+                new RepeatableJob(context.loop().jobs(Holder.BROKER),
+                        () -> sessions.size() + flow.orphans().all().size(), this::refreshAlarms)::request);
         context.memory().holders().setConnections(all());
     }
 
@@ -198,17 +203,25 @@ public final class SessionRegistry {
 
     private Job refreshAlarms() {
         return Job.<ServerSession>forEachPresent(sessions, session -> session.producers().flow().onAlarmsChanged())
+                .then(() -> Job.<SessionOrphans>forEachPresent(flow.orphans().all(),
+                        line -> line.session().onAlarmsChanged()))
                 .thenRun(credits::resourcesRecovered);
     }
 
-    /** Rechecks the permissions of all sessions and then their consumers. May be called from any thread. */
+    /** Drops the orphaned publishes, once their virtual hosts are stopping. May be called from any thread. */
+    public void beginStop() {
+        context.loop().execute(flow.orphans()::dropAll);
+    }
+
+    /** Rechecks the access of all sessions, their consumers and the orphaned publishes. May be called from any thread. */
     public CompletableFuture<?> accessChanged() {
         Loop loop = context.loop();
         return LoopQueries.queryAll(loop, () -> sessions,
                 session -> LoopQueries.guarded(loop, session::accessChanged))
                 .thenCompose(consumers -> LoopQueries.query(
                         loop, consumers.stream().flatMap(List::stream).toList(),
-                        consumer -> LoopQueries.guarded(loop, consumer::accessChanged)));
+                        consumer -> LoopQueries.guarded(loop, consumer::accessChanged)))
+                .thenCompose(_ -> LoopQueries.queryAll(loop, flow.orphans()::all, SessionOrphans::dropIfUnserved));
     }
 
     /** Asks the named connection to close; returns false if it is not on this loop. */

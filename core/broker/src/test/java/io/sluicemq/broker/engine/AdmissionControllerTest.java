@@ -450,7 +450,7 @@ class AdmissionControllerTest {
         new Request("4", "c").lacking(Condition.ALARM).submit();
         events.clear();
 
-        client.does(() -> assertThat(line.close()).isEqualTo(2));
+        client.does(() -> assertThat(line.cancelIf(_ -> true)).isEqualTo(2));
         assertEvents("2 cancelled", "3 cancelled", "4 cancelled");
         reserved.meets(Condition.CONTENT);
 

@@ -172,7 +172,8 @@ final class IncomingTransfers extends ParkingProducer implements BodyAssembler.L
             grant(creditUsed);
         }
         TransferCompletion completion =
-                new TransferCompletion(transfer.id(), transfer.fields().number("accept-mode") == 0);
+                new TransferCompletion(transfer.id(), transfer.fields().number("accept-mode") == 0,
+                        transfer.fields().isSync());
         DtxCommands dtx = session.dtx();
         unroutableHandler(completion.awaitsOutcome && !transfer.header().delivery().has("discard-unroutable")
                 ? UnroutableHandler.REJECT
@@ -259,13 +260,20 @@ final class IncomingTransfers extends ParkingProducer implements BodyAssembler.L
 
     private final class TransferCompletion extends Completion {
         private final long id;
+        private final boolean awaited;
         /** Whether the client expects message.accept or message.reject. */
         private boolean awaitsOutcome;
 
-        TransferCompletion(long id, boolean awaitsOutcome) {
+        TransferCompletion(long id, boolean awaitsOutcome, boolean sync) {
             super(connection.loop());
             this.id = id;
+            this.awaited = awaitsOutcome || sync;
             this.awaitsOutcome = awaitsOutcome;
+        }
+
+        @Override
+        public boolean isAwaited() {
+            return awaited;
         }
 
         void reject(int code, String text) {

@@ -530,7 +530,7 @@ final class Amqp091Channel implements ProtocolChannel, CommandQueue.Handler<Queu
         }
         if (phase == Phase.CLOSING) {
             phase = Phase.CLOSED;
-            // The broker drops parked publishes when their connection closes.
+            // No response follows, so the parked publishes need not be awaited.
             stopWaitingForParked();
         }
         return false;

@@ -564,6 +564,16 @@ final class StubBrokerSession
     }
 
     @Override
+    public void onPeerClosed() {
+        // The permit keeps this state itself.
+    }
+
+    @Override
+    public boolean mayDrain(long acceptedBytes) {
+        return true;
+    }
+
+    @Override
     public String holderOf(WaitReason reason) {
         return reason.label();
     }

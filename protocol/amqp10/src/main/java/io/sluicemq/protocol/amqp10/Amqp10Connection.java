@@ -503,6 +503,12 @@ final class Amqp10Connection extends ProtocolConnection {
         onPeerClose();
     }
 
+    /** A link between brokers repeats whatever its peer has not settled. */
+    @Override
+    public boolean peerClosed() {
+        return initiator == null && super.peerClosed();
+    }
+
     @Override
     protected void onClosing() {
         handshake.stop();

@@ -483,7 +483,7 @@ sealed class ProducerLink extends TerminusLink permits PeerProducerLink {
                 if (received != null) {
                     finish(received, transaction.accepted());
                 }
-            } else if (connection().running()) {
+            } else if (connection().processesCommands()) {
                 route(received, copy, destination, to, transaction, retried);
             }
             copy.stored().release();

@@ -156,5 +156,6 @@ final class ProducerLinkCredit extends ProducerWindow {
     void addResolvingBytes(int deltaBytes) {
         resolvingBytes += deltaBytes;
         connection().addMemoryBytes(deltaBytes);
+        connection().onLookupChanged(Integer.signum(deltaBytes));
     }
 }

@@ -2,10 +2,12 @@ package io.sluicemq.protocol.artemis;
 
 import io.netty.buffer.ByteBuf;
 import io.sluicemq.api.BrokerError;
+import io.sluicemq.api.Callback;
 import io.sluicemq.api.Completion;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.producer.PublishRefusal;
 import io.sluicemq.api.topology.PublishDestination;
+import io.sluicemq.api.topology.Route;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.protocol.artemis.codec.MalformedPacketException;
@@ -356,6 +358,11 @@ final class CoreSendHandler {
             }
         }
 
+        @Override
+        public boolean isAwaited() {
+            return call != CoreSession.NO_RESPONSE || session.confirmations.isEnabled();
+        }
+
         void start(IncomingCoreMessage message, StoredBody body, @Nullable CoreError refusal) {
             stored = body;
             if (refusal != null) {
@@ -387,8 +394,16 @@ final class CoreSendHandler {
             if (producer.route(routingType) instanceof PublishDestination destination) {
                 publish(message, destination);
             } else {
-                producer.openRoute(session.commands.request(
-                        route -> publish(message, route.current()), error -> reject(CoreError.of(error))));
+                Callback<Route> opened = session.commands.request(
+                        route -> publish(message, route.current()), error -> reject(CoreError.of(error)));
+                connection.onLookupChanged(1);
+                producer.openRoute(Callback.of(route -> {
+                    connection.onLookupChanged(-1);
+                    opened.onSuccess(route);
+                }, error -> {
+                    connection.onLookupChanged(-1);
+                    opened.onFailure(error);
+                }));
             }
         }
 

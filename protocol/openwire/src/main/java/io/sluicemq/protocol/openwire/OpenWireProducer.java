@@ -135,7 +135,9 @@ final class OpenWireProducer extends ParkingProducer {
     private void resolve(CommandEnvelope request, SendMessage send, JmsDestination changed, long delayMillis) {
         List<Route> found = new ArrayList<>(1);
         connection.inbound().addPartialBytes(request.sizeBytes());
+        connection.onLookupChanged(1);
         CommandSteps steps = dispatcher.await(error -> {
+            connection.onLookupChanged(-1);
             connection.inbound().addPartialBytes(-request.sizeBytes());
             if (error != null) {
                 refuse(request, send, error);

@@ -105,15 +105,23 @@ final class StompProducer extends ParkingProducer {
     /** Returns a completion that sends a receipt or an error. A DISCONNECT frame waits for it, even without a receipt. */
     Completion completionOf(@Nullable String receipt) {
         pendingCompletions++;
-        return Completion.of(loop(), error -> {
-            if (error == null) {
-                connection.sendReceipt(receipt);
-            } else {
-                connection.fail(receipt, error);
+        return new Completion(loop()) {
+            @Override
+            public boolean isAwaited() {
+                return receipt != null;
             }
-            pendingCompletions--;
-            connection.continueClose();
-        });
+
+            @Override
+            protected void complete(@Nullable BrokerError error) {
+                if (error == null) {
+                    connection.sendReceipt(receipt);
+                } else {
+                    connection.fail(receipt, error);
+                }
+                pendingCompletions--;
+                connection.continueClose();
+            }
+        };
     }
 
     void commit(StompTransaction transaction, StompRequest request) {

@@ -85,6 +85,7 @@ class BlockedDestinationTest {
             PagingFault.inject(broker, BLOCKED);
         }
         Channel filler = RabbitMqContractDriver.open(broker.amqpPort(), "guest", "guest").createChannel();
+        filler.confirmSelect(); // otherwise, its blocked message would outlive its connection
         while (broker.counters().parkedMessages() == 0) {
             filler.basicPublish("", BLOCKED, cause == Cause.DISK_ALARM ? MessageProperties.PERSISTENT_BASIC : null,
                     new byte[FILLER_BYTES]);

@@ -147,15 +147,18 @@ class BlockedPublisherTest {
 
     @Test
     @Spec("0-9-1 channel.flow")
-    void shouldDropParkedPublishesOnConnectionLoss(InteropFixture lab) throws Exception {
+    void shouldKeepParkedPublishesWithoutConfirmsOnConnectionLoss(InteropFixture lab) throws Exception {
         Connection connection = lab.connect();
         BackgroundPublisher sender = block(lab, connection.createChannel(), Mode.PLAIN);
+        long parked = lab.counters().parkedMessages();
 
         lab.dropSocket(connection);
 
         assertThat(sender.failure()).isNotNull();
+        InteropFixture.until("they are orphaned", () -> lab.counters().get(Counter.ORPHANED_BYTES) > 0);
+        lab.limit();
         lab.awaitParked(0);
-        assertThat(lab.drain(full)).hasSize(LIMIT);
+        InteropFixture.until("they have arrived", () -> lab.depth(full) >= LIMIT + parked);
     }
 
     @Test

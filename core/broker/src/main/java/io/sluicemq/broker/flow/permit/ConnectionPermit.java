@@ -19,6 +19,7 @@ import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.broker.resource.memory.InputBudget;
 import java.util.ArrayList;
+import java.util.Collections;
 import java.util.LinkedHashMap;
 import java.util.LinkedHashSet;
 import java.util.List;
@@ -90,6 +91,17 @@ public final class ConnectionPermit implements Permit, InputReport {
 
         /** Names what has to change for a wait to end. */
         String holderOf(WaitReason reason);
+
+        /** See {@link InputReport#onPeerClosed}. */
+        void onPeerClosed();
+
+        /**
+         * Returns whether the input of a closed socket may be processed although the connection is at its limit. If not,
+         * the session may close the connection in a later task.
+         *
+         * @param acceptedBytes what the connection has added to queues and transactions in spite of an alarm
+         */
+        boolean mayDrain(long acceptedBytes);
     }
 
     private static final Logger LOG = LoggerFactory.getLogger(ConnectionPermit.class);
@@ -102,6 +114,9 @@ public final class ConnectionPermit implements Permit, InputReport {
     private static final long CONSUMERS_SLICE_PAUSE_NANOS = TimeUnit.MILLISECONDS.toNanos(50);
     /** The first pause of a connection with other traffic. If capacity returns meanwhile, no publish is rejected. */
     private static final long GRACE_NANOS = TimeUnit.SECONDS.toNanos(1);
+    /** The pauses that last until other clients free space. */
+    private static final Set<WaitReason> ADMISSION_PAUSES =
+            Set.of(WaitReason.FULL_ADDRESS, WaitReason.ALARM, WaitReason.INPUT_MEMORY);
     private static final long MAX_UPLOAD_WAIT_NANOS = TimeUnit.SECONDS.toNanos(5);
 
     private final Loop loop;
@@ -145,6 +160,9 @@ public final class ConnectionPermit implements Permit, InputReport {
     private long throttledSinceNanos;
     private boolean hasPublished;
     private boolean publishedSinceCheck;
+    private boolean peerClosed;
+    /** Whether the remaining input of a closed socket is processed in spite of the {@link #ADMISSION_PAUSES}. */
+    private boolean draining;
     private boolean closed;
 
     /** @param logLimiter shared by the connections of an event loop */
@@ -173,7 +191,9 @@ public final class ConnectionPermit implements Permit, InputReport {
 
     @Override
     public int readBytes() {
-        return pauses.isEmpty() ? session.maxReadBytes() : 0;
+        return pauses.isEmpty() || (draining && ADMISSION_PAUSES.containsAll(pauses.keySet()))
+                ? session.maxReadBytes()
+                : 0;
     }
 
     @Override
@@ -216,11 +236,33 @@ public final class ConnectionPermit implements Permit, InputReport {
     /** Passes the permit to the protocol, which may process further input before this returns. */
     public void push() {
         if (!closed) {
+            // During a congestion, the publishes that are on their way to the journal still count as memory.
+            draining = peerClosed && congestion == null && awaitsAdmission() && session.mayDrain(acceptedBytes);
             listener.onPermit(this);
         }
     }
 
-    /** Stops tracking when the connection closes and its parked publishes are dropped. */
+    /** Returns whether the connection is at a limit that only other clients can end. */
+    public boolean awaitsAdmission() {
+        return !Collections.disjoint(pauses.keySet(), ADMISSION_PAUSES);
+    }
+
+    @Override
+    public void onPeerClosed() {
+        peerClosed = true;
+        session.onPeerClosed();
+        push();
+    }
+
+    /** The remaining input of a closed socket is one batch of any size, so each of its publishes counts as a batch. */
+    void afterPublish() {
+        if (peerClosed) {
+            onBatchProcessed();
+            push();
+        }
+    }
+
+    /** Stops tracking when the connection closes. */
     public void close() {
         closed = true;
         stops.endSurvey();

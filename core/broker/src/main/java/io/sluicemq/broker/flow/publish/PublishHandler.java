@@ -110,6 +110,9 @@ public final class PublishHandler {
         admission.submit(request, scopeOf(producer), reserved == null && credit != null && credit.isTimedOut()
                 ? credit.takeBlockedSinceNanos()
                 : storage.loop().nanoTime());
+        if (request.isUnconfirmed()) {
+            session.orphans().checkAllowance(request);
+        }
     }
 
     /** Spends one credit. Returns which targets it has reserved capacity in, or null if it does not cover the message. */
@@ -262,9 +265,12 @@ public final class PublishHandler {
         barrier = value;
     }
 
+    /** Nothing updates the barrier of a closed session, so its orphaned publishes must not wait for it. */
     void close() {
         if (barrier != null) {
             barrier.close();
+            barrier = null;
+            admission.retryBlocked();
         }
     }
 

@@ -5,9 +5,11 @@ import static java.util.Objects.requireNonNull;
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.Callback;
 import io.sluicemq.api.Completion;
+import io.sluicemq.api.message.AddressScope;
 import io.sluicemq.api.message.HistoryId;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.producer.BlockedReason;
+import io.sluicemq.api.producer.ClientProducer;
 import io.sluicemq.api.producer.Producer;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
@@ -30,6 +32,7 @@ import io.sluicemq.broker.journal.MalformedRecordException;
 import io.sluicemq.broker.resource.capacity.CapacityAccount;
 import io.sluicemq.broker.resource.capacity.KeyDemand;
 import io.sluicemq.broker.resource.capacity.KeyShares;
+import io.sluicemq.broker.resource.memory.MemoryBudget;
 import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -115,6 +118,22 @@ final class PublishRequest extends MessageAdmissionRequest implements PublishDef
         this.chargedBytes = message.sizeBytes();
         message.retainBody();
         PublishWriter.beginStep(completion);
+        if (isUnconfirmed()) {
+            handler.session().orphans().onWaitingChanged(1);
+        }
+    }
+
+    /** Returns whether a client has sent it without asking for a confirm. */
+    boolean isUnconfirmed() {
+        return producer instanceof ClientProducer && (completion == null || !completion.isAwaited());
+    }
+
+    boolean isRetained() {
+        return message().scope() == AddressScope.RETAINED;
+    }
+
+    String address() {
+        return message().address();
     }
 
     /** Returns the route to its current targets, which the drop policy, deferral and late subscribers change. */
@@ -157,7 +176,7 @@ final class PublishRequest extends MessageAdmissionRequest implements PublishDef
                 }
                 if (found.route().size() == 0) {
                     // The spool can hold far more than the client's output buffer.
-                    found.terms().unroutable().whenReady(done);
+                    handler.session().orphans().whenReady(found.terms().unroutable(), done);
                 } else {
                     done.run();
                 }
@@ -408,6 +427,20 @@ final class PublishRequest extends MessageAdmissionRequest implements PublishDef
         }
     }
 
+    /** Adds a publish to the spool's next batch if it has stayed in memory only because it might not wait for long. */
+    void leaveMemory() {
+        PublishSpool spool = handler.session().spool();
+        if (location == Location.UNDECIDED && isParked() && isWaiting() && message().chunks() == null
+                && spool.tryAcquire(message().sizeBytes())) {
+            location = Location.SPOOL;
+            long largeBefore = MemoryBudget.largePart(memoryBytes);
+            int overheadBytes = ENTRY_BYTES + (hasPredecessor() ? 0 : WAIT_BYTES);
+            memoryBytes += overheadBytes;
+            admission().charge(overheadBytes, MemoryBudget.largePart(memoryBytes) - largeBefore);
+            spool.add(this);
+        }
+    }
+
     boolean isExcess() {
         return location == Location.EXCESS;
     }
@@ -494,7 +527,11 @@ final class PublishRequest extends MessageAdmissionRequest implements PublishDef
     protected void onRejected(BrokerError error) {
         refundLoan();
         releaseContent();
-        handler.onRejected(historyId, completion, producer, error);
+        boolean orphaned = isUnconfirmed() && handler.session().orphans().areOrphaned();
+        if (orphaned) {
+            handler.session().orphans().onDropped(1, error.description());
+        }
+        handler.onRejected(historyId, completion, orphaned ? null : producer, error);
     }
 
     @Override
@@ -505,6 +542,9 @@ final class PublishRequest extends MessageAdmissionRequest implements PublishDef
     }
 
     private void releaseContent() {
+        if (isUnconfirmed()) {
+            handler.session().orphans().onWaitingChanged(-1);
+        }
         if (location == Location.SPOOL) {
             handler.session().spool().release(this);
         } else if (location == Location.EXCESS) {

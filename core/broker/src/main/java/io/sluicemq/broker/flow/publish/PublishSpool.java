@@ -147,6 +147,10 @@ public final class PublishSpool {
         memory.budget().excessBlockedBytes().add(deltaBytes);
     }
 
+    long excessBytes() {
+        return excessBytes;
+    }
+
     /** Returns the size of the blocked publishes in the journal. */
     public long journalBytes() {
         return diskBytes + excessBytes;

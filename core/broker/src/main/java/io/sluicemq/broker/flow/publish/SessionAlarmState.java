@@ -325,7 +325,10 @@ public final class SessionAlarmState {
         return bufferedBytes > session.inputCeilingBytes();
     }
 
-    public void close() {
+    void close() {
+        if (closed) {
+            return;
+        }
         closed = true;
         session.host().watchRoutes(storage.loop(), routeWatcher, false);
         if (blocked) {

@@ -68,6 +68,19 @@ public final class SessionFlow implements ConnectionPermit.Session, InputBudget.
 
         /** Returns the {@link io.sluicemq.broker.flow.RouteTerms#version} of its latest message. */
         long latestRoutesVersion();
+
+        /** Returns whether the session has a client ID or temporary queues, which a new connection may need. */
+        boolean ownsNames();
+
+        /** Returns why this broker stores no more messages of the virtual host, or null if it does. */
+        @Nullable
+        String whyUnserved();
+
+        /** Counts a user of the virtual host (true), for which a move waits, or its end. */
+        void useHost(boolean begins);
+
+        /** Records for {@code why} that publishes without a confirm were dropped. */
+        void recordDrop(String cause);
     }
 
     /** The session's open transactions. */
@@ -89,7 +102,7 @@ public final class SessionFlow implements ConnectionPermit.Session, InputBudget.
 
     /** The services that all sessions of one loop use. */
     public record Shared(LoopTasks tasks, LoopStorage storage, LoopMemoryTracker memory, LoopMetrics metrics,
-            SpoolReader reader, LogRateLimiter logLimiter) {}
+            SpoolReader reader, OrphanedLines orphans, LogRateLimiter logLimiter) {}
 
     private final Owner owner;
     private final Shared shared;
@@ -106,7 +119,10 @@ public final class SessionFlow implements ConnectionPermit.Session, InputBudget.
     private final SessionLoans loans;
     private final PublishSpool spool;
     private final PublishHandler publisher;
+    /** Null until it is needed, which is only at the end for most sessions. */
+    private @Nullable SessionOrphans orphans;
     private long unreadBytes;
+    private boolean closed;
 
     public SessionFlow(Owner owner, SessionSpec spec, ConnectionIdentity client, Shared shared) {
         RoutingView host = owner.host();
@@ -170,6 +186,13 @@ public final class SessionFlow implements ConnectionPermit.Session, InputBudget.
         return spool;
     }
 
+    SessionOrphans orphans() {
+        if (orphans == null) {
+            orphans = new SessionOrphans(this, shared.orphans, storage.loop());
+        }
+        return orphans;
+    }
+
     SpoolReader reader() {
         return shared.reader;
     }
@@ -218,12 +241,74 @@ public final class SessionFlow implements ConnectionPermit.Session, InputBudget.
         owner.retryCredit();
     }
 
-    /** Call after the blocked publishes have been dropped. */
+    // ---- the end
+
+    @Override
+    public void onPeerClosed() {
+        orphans().onPeerClosed();
+    }
+
+    @Override
+    public boolean mayDrain(long acceptedBytes) {
+        return orphans().mayDrain(acceptedBytes);
+    }
+
+    /** Returns whether other clients may wait for the end of this connection. */
+    boolean holdsResources() {
+        return listener.consumes() || transactions().count() > 0 || owner.ownsNames();
+    }
+
+    void requestClose(String reason) {
+        listener.onCloseRequested(reason);
+    }
+
+    /** Orphans the publishes without a confirm, cancels all other requests, and returns how many of those were parked. */
+    public int abortBlocked() {
+        return orphans().onConnectionEnded(unprocessedBytes() > 0 || permit.awaitsAdmission());
+    }
+
+    /** Call first when the session closes. The alarms continue to apply to orphaned publishes. */
+    public void beginClose() {
+        if (!orphans().mayRemain()) {
+            alarm.close();
+        }
+    }
+
+    /** Call after {@link #abortBlocked}. */
     public void close() {
+        closed = true;
         publisher.close();
         loans.close();
         input.close();
+        if (!orphans().areOrphaned()) {
+            closeLine();
+        }
+    }
+
+    private void closeLine() {
+        alarm.close();
         storage.disk().remove(disk);
+    }
+
+    void onOrphaned() {
+        admission.markOrphaned();
+        owner.useHost(true);
+    }
+
+    void onOrphansEnded() {
+        if (closed) {
+            closeLine();
+        }
+        owner.useHost(false);
+    }
+
+    @Nullable
+    String whyUnserved() {
+        return owner.whyUnserved();
+    }
+
+    void recordDrop(String cause) {
+        owner.recordDrop(cause);
     }
 
     // ---- waits

@@ -164,6 +164,13 @@ public record InterventionReason(
         };
     }
 
+    /** @param cause completes a sentence, such as "the broker is stopping" */
+    public static InterventionReason ofDroppedPublishes(String cause) {
+        return refused(IncidentCause.ADDRESS_FULL, "",
+                "its blocked publishes without a confirm could not be kept, and are lost: " + cause,
+                "Drain the address that blocks it. Let the application use confirms, so that it learns of a loss.");
+    }
+
     private static InterventionReason closed(IncidentCause cause, String name, String clause, String advice) {
         return new InterventionReason(cause, Relevance.INCIDENT, false, name, clause, advice, 0);
     }

@@ -159,6 +159,11 @@ public final class InputBudget {
         return account;
     }
 
+    /** Returns this loop's part of the budget. */
+    public long limitBytes() {
+        return limitBytes;
+    }
+
     long usedBytes() {
         return usedBytes;
     }

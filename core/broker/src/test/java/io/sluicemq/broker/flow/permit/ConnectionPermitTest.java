@@ -145,6 +145,16 @@ class ConnectionPermitTest {
         }
 
         @Override
+        public void onPeerClosed() {
+            // The permit keeps this state itself.
+        }
+
+        @Override
+        public boolean mayDrain(long acceptedBytes) {
+            return true;
+        }
+
+        @Override
         public String holderOf(WaitReason reason) {
             return reason.label();
         }

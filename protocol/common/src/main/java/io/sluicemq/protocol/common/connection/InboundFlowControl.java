@@ -181,6 +181,10 @@ public final class InboundFlowControl {
 
     // ---- unprocessed input
 
+    boolean hasQueuedCommands() {
+        return queuedBytes > 0;
+    }
+
     void onCommandsQueued(int deltaBytes) {
         queuedBytes += deltaBytes;
         report().onCommandsQueued(deltaBytes);

@@ -91,6 +91,12 @@ public abstract class ProtocolConnection implements ProtocolEngine, SessionListe
     private @Nullable Runnable successor;
     /** Null unless the client has closed its socket, and its remaining input is being processed. */
     private Loop.@Nullable Timer drainTimeout;
+    /** Whether the remaining input no longer waits for blocked publishes; see {@link #peerClosed}. */
+    private boolean finishingInput;
+    /** Whether the protocol has called {@link #drainInput}. */
+    private boolean defersAtEnd;
+    private boolean inputConsumed;
+    private int pendingLookups;
     private boolean muted;
     private boolean shutDown;
     private boolean releasing;
@@ -287,6 +293,11 @@ public abstract class ProtocolConnection implements ProtocolEngine, SessionListe
         return phase == Phase.RUNNING;
     }
 
+    /** Returns whether the commands that have arrived are still executed, which includes those before the peer's close. */
+    public final boolean processesCommands() {
+        return !releasing && (running() || phase == Phase.CLOSING_BY_PEER);
+    }
+
     public final boolean isClosing() {
         return phase != Phase.HANDSHAKE && phase != Phase.RUNNING;
     }
@@ -322,7 +333,7 @@ public abstract class ProtocolConnection implements ProtocolEngine, SessionListe
         String user = connected.holder() instanceof Holder holder ? holder.nameOf(Holder.Kind.USER) : null;
         log.onOpened(LogOrigin.of(user == null ? "" : user, transport.peer().address()));
         inbound.onPermit(inbound.permit());
-        if (drainTimeout != null) {
+        if (defersAtEnd) {
             connected.producers().deferBlockedPublishes(DEFERRAL_DELAY);
         }
         return true;
@@ -362,6 +373,9 @@ public abstract class ProtocolConnection implements ProtocolEngine, SessionListe
     @Override
     public final void input(ByteBuf in) {
         idle.onRead();
+        if (finishingInput) {
+            restartDrainTimeout();
+        }
         turns.run(() -> transport.onCommandsRead(canRead() ? decode(in) : 0));
         if (phase == Phase.CLOSED) {
             in.skipBytes(in.readableBytes());
@@ -463,7 +477,9 @@ public abstract class ProtocolConnection implements ProtocolEngine, SessionListe
 
     /** A response can be much larger than its request, so request processing stops until the client reads it. */
     public final void onLargeResponse() {
-        if (!output.isWritable()) {
+        if (!output.isWritable() && finishingInput) {
+            muted = true;
+        } else if (!output.isWritable()) {
             pauses.add(WaitReason.OUTPUT);
         }
     }
@@ -604,14 +620,82 @@ public abstract class ProtocolConnection implements ProtocolEngine, SessionListe
     }
 
     /**
-     * Implements {@link #peerClosed} for a protocol whose clients send and close the socket without waiting. Publishes
+     * Processes the input that has been read, because it can contain publishes that the client will never resend. The
+     * connection then ends without waiting for those that are blocked, which stay in the broker's line.
+     */
+    @Override
+    public boolean peerClosed() {
+        if (!hasSession() || releasing || phase == Phase.CLOSED) {
+            return false;
+        }
+        output.stop(); // a delivery that needs no acknowledgement would be lost
+        if (framed.isHeld() || pauses.has(WaitReason.OUTPUT)) {
+            muted = true;
+            framed.discard();
+        }
+        finishInput();
+        return true;
+    }
+
+    private void finishInput() {
+        finishingInput = true;
+        restartDrainTimeout();
+        // A later task, because the transport has not yet learned that the input continues.
+        loop.execute(() -> {
+            if (!releasing && phase != Phase.CLOSED) {
+                inbound.report().onPeerClosed();
+                if (pauses.has(WaitReason.OUTPUT)) {
+                    resumeAfterDiscard();
+                }
+            }
+        });
+    }
+
+    private void restartDrainTimeout() {
+        if (drainTimeout != null) {
+            drainTimeout.cancel();
+        }
+        if (phase != Phase.CLOSED) {
+            drainTimeout = loop.scheduleTimeout(MAX_DRAIN_NANOS, () -> {
+                // The broker decides how long the input waits for admission.
+                if (inbound.hasQueuedCommands() || inbound.permit().readBytes() > 0) {
+                    abort();
+                }
+            });
+        }
+    }
+
+    @Override
+    public void inputEnded() {
+        inputConsumed = true;
+        closeIfInputProcessed();
+    }
+
+    private void closeIfInputProcessed() {
+        if (inputConsumed && (releasing || (!inbound.hasQueuedCommands() && pendingLookups == 0
+                && !pauses.has(WaitReason.JOURNAL_CAPACITY)))) {
+            transport.close();
+        }
+    }
+
+    /** Counts a received message that begins (1) or ends (-1) to wait for its destination. A close waits for it. */
+    public final void onLookupChanged(int delta) {
+        pendingLookups += delta;
+        if (pendingLookups == 0 && (inputConsumed || phase == Phase.CLOSING_BY_PEER)) {
+            loop.execute(this::continueClose); // the caller publishes the message first
+        }
+    }
+
+    /**
+     * Replaces {@link #peerClosed} for a protocol whose clients send and close the socket without waiting. Publishes
      * to a full address then move to its deferral queue. The protocol calls {@link #onPeerClose} after its last command.
      */
     protected final boolean drainInput() {
         if (phase != Phase.HANDSHAKE && phase != Phase.RUNNING && phase != Phase.CLOSING_BY_PEER) {
             return false;
         }
-        drainTimeout = loop.schedule(MAX_DRAIN_NANOS, this::abort);
+        drainTimeout = loop.schedule(MAX_DRAIN_NANOS, this::onDeferralTimeout);
+        defersAtEnd = true;
         muted = hasParkedPublishes() || framed.isHeld();
         output.stop(); // a delivery that needs no acknowledgement would be lost
         if (framed.isHeld()) {
@@ -624,6 +708,15 @@ public abstract class ProtocolConnection implements ProtocolEngine, SessionListe
         return true;
     }
 
+    /** The publishes wait for something that deferral does not end, such as an alarm. */
+    private void onDeferralTimeout() {
+        if (running()) {
+            finishInput();
+        } else {
+            abort();
+        }
+    }
+
     private void resumeAfterDiscard() {
         if (phase != Phase.CLOSED) {
             pauses.remove(WaitReason.OUTPUT);
@@ -634,7 +727,7 @@ public abstract class ProtocolConnection implements ProtocolEngine, SessionListe
     final void onParkedChanged(int deltaMessages) {
         parkedMessages += deltaMessages;
         // A client that has only half-closed its socket must not receive a confirm for a message beyond a limit.
-        muted |= deltaMessages > 0 && drainTimeout != null;
+        muted |= deltaMessages > 0 && defersAtEnd;
         if (parkedMessages == 0) {
             continueCloseLater();
         }
@@ -644,16 +737,18 @@ public abstract class ProtocolConnection implements ProtocolEngine, SessionListe
     public final void onPeerClose() {
         if (!isClosing()) {
             enter(Phase.CLOSING_BY_PEER);
+            inputConsumed |= defersAtEnd && finishingInput;
             continueClose();
         }
     }
 
     /** Continues the peer's close, if there is one. Call when {@link #hasIncompleteCommands} may have changed. */
     public final void continueClose() {
-        if (phase == Phase.CLOSING_BY_PEER && !hasIncompleteCommands() && !hasParkedPublishes()
+        if (phase == Phase.CLOSING_BY_PEER && !hasIncompleteCommands() && !hasParkedPublishes() && pendingLookups == 0
                 && !pauses.has(WaitReason.JOURNAL_CAPACITY) && !pauses.has(WaitReason.YIELDING)) {
             release();
         }
+        closeIfInputProcessed();
     }
 
     /** Like {@link #continueClose}, after this iteration's confirms have been written. */
@@ -730,6 +825,7 @@ public abstract class ProtocolConnection implements ProtocolEngine, SessionListe
             beginCleanup();
             releaseChannels();
             endCleanup();
+            closeIfInputProcessed();
         }
     }
 
