@@ -36,6 +36,8 @@ final class DrainConnection implements SessionListener {
     private int requests;
     private int producers;
     private boolean readScheduled;
+    private boolean socketClosed;
+    private boolean ended;
 
     DrainConnection(SimulatedNode node, Identity identity, String name, Flow flow, boolean consumes) {
         this.loop = node.pickLoop();
@@ -72,6 +74,21 @@ final class DrainConnection implements SessionListener {
         })));
     }
 
+    /** Ends the connection without a close command. Like a protocol, it first processes the commands that it has read. */
+    void closeSocket() {
+        socketClosed = true;
+        write(this::end);
+        session.producers().inputReport().onPeerClosed();
+    }
+
+    private void end() {
+        socket.clear();
+        if (!ended) {
+            ended = true;
+            session.close(Callback.always(() -> {}));
+        }
+    }
+
     boolean isIdle() {
         return requests == 0 && socket.isEmpty();
     }
@@ -98,8 +115,10 @@ final class DrainConnection implements SessionListener {
                 left -= next.bytes;
                 next.action.run();
             }
-            session.producers().inputReport().onBatchProcessed();
-            session.producers().inputReport().onReadProcessed();
+            if (!ended) {
+                session.producers().inputReport().onBatchProcessed();
+                session.producers().inputReport().onReadProcessed();
+            }
         }
         readScheduled = false;
         onPermit(permit);
@@ -130,6 +149,7 @@ final class DrainConnection implements SessionListener {
 
     @Override
     public void onCloseRequested(String reason) {
-        throw new InvariantViolationError("the broker closed " + session + ": " + reason);
+        InvariantViolationError.unless(socketClosed, "the broker closed %s: %s", session, reason);
+        end();
     }
 }

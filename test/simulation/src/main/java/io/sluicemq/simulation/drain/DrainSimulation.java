@@ -14,6 +14,7 @@ import io.sluicemq.simulation.LivenessPhase;
 import io.sluicemq.simulation.SimulationProfile;
 import io.sluicemq.simulation.drain.DrainPlan.Flow;
 import io.sluicemq.simulation.drain.DrainPlan.Identity;
+import io.sluicemq.simulation.drain.DrainPlan.Limit;
 import io.sluicemq.simulation.drain.DrainPlan.Output;
 import io.sluicemq.simulation.drain.DrainPlan.Presence;
 import io.sluicemq.simulation.drain.DrainPlan.Stage;
@@ -82,6 +83,7 @@ public final class DrainSimulation extends SimulatedBrokers {
     private final Map<List<Object>, DrainConnection> sharedConnections = new HashMap<>();
     private final Set<String> observed = new TreeSet<>();
     private Phase phase = Phase.FILL;
+    private boolean runsScripts;
     private long steps;
     private long stepNanos = BUSY_STEP_NANOS;
 
@@ -92,11 +94,17 @@ public final class DrainSimulation extends SimulatedBrokers {
 
     /** Runs one seed, and adds to the counts of {@code events}. Returns the failure report, or null. */
     public static @Nullable String run(long seed, Map<String, Long> events) {
-        return run(seed, random -> new DrainPlanGenerator(seed, random).generate(), events);
+        DrainSimulation simulation =
+                new DrainSimulation(seed, random -> new DrainPlanGenerator(seed, random).generate());
+        simulation.runsScripts = seed % 3 == 0;
+        return run(simulation, events);
     }
 
     static @Nullable String run(long seed, Function<RandomGenerator, DrainPlan> plans, Map<String, Long> events) {
-        DrainSimulation simulation = new DrainSimulation(seed, plans);
+        return run(new DrainSimulation(seed, plans), events);
+    }
+
+    private static @Nullable String run(DrainSimulation simulation, Map<String, Long> events) {
         try {
             simulation.run();
             simulation.observed.forEach(each -> events.merge(each, 1L, Long::sum));
@@ -236,6 +244,21 @@ public final class DrainSimulation extends SimulatedBrokers {
         if (bytes < tenant.maxBytes()) {
             observed.add("blocked by " + tenant.limit());
         }
+        if (runsScripts && tenant.limit() != Limit.LENGTH) {
+            runScripts(tenant, identity);
+        }
+    }
+
+    /** The scripts send without confirms and exit while the queues are full. */
+    private void runScripts(Tenant tenant, Identity identity) {
+        List<Stage> filled = tenant.stages().stream().filter(Stage::filled).toList();
+        for (int i = random.nextInt(1, 8); i > 0; i--) {
+            Stage stage = pick(filled);
+            DrainScript.run(new DrainConnection(nodes.get(stage.broker()), identity, "script " + ledger.nextId(),
+                    Flow.READ_PAUSE, false), tenant, stage.queue(), random.nextInt(1, 6), ledger);
+            IntStream.range(0, 10).forEach(_ -> step());
+        }
+        observed.add("script");
     }
 
     private void restart() {
