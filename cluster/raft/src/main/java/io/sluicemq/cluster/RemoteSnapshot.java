@@ -9,12 +9,14 @@ import io.sluicemq.cluster.net.NodePayload;
 import io.sluicemq.cluster.net.NodeRequest;
 import io.sluicemq.cluster.net.NodeStream;
 import io.sluicemq.cluster.net.SnapshotRead;
+import io.sluicemq.cluster.net.SnapshotReader;
 import io.sluicemq.cluster.raft.RaftMember;
 import io.sluicemq.cluster.storage.StoredMembership;
 import io.sluicemq.store.SnapshotSource;
 import java.io.DataInputStream;
 import java.io.IOException;
 import java.io.InterruptedIOException;
+import java.net.ProtocolException;
 import java.nio.ByteBuffer;
 import java.util.UUID;
 import java.util.concurrent.TimeUnit;
@@ -23,14 +25,15 @@ import org.jspecify.annotations.Nullable;
 
 /** Reads another member's snapshot at a limited rate. That member pins the files until the connection closes. */
 final class RemoteSnapshot implements SnapshotSource {
-    private final NodeConnection connection;
+    private final SnapshotReader reader;
     private final LongSupplier bytesPerSecond;
     private final StoredMembership membership;
     private final byte[] marker;
     private long nextReadNanos = System.nanoTime();
 
     RemoteSnapshot(NodeNetwork network, String node, UUID clusterId, LongSupplier bytesPerSecond) throws IOException {
-        this.connection = network.connect(node);
+        NodeConnection connection = network.connect(node);
+        this.reader = new SnapshotReader(connection);
         this.bytesPerSecond = bytesPerSecond;
         byte[] request = clusterId.toString().getBytes(UTF_8);
         DataInputStream in = NodePayload.decode(connection.call(NodeRequest.OPEN_SNAPSHOT, request));
@@ -56,7 +59,7 @@ final class RemoteSnapshot implements SnapshotSource {
             // At a low rate, small reads keep the connection from becoming idle.
             int count = rate == 0 ? result.remaining() : Math.clamp(rate / 10, 1, result.remaining());
             throttle(rate == 0 ? 0 : TimeUnit.SECONDS.toNanos(count) / rate);
-            result.put(new SnapshotRead(fileId, offset + result.position(), count).call(connection));
+            result.put(reader.read(fileId, offset + result.position(), count));
         }
         return result.array();
     }
@@ -72,8 +75,13 @@ final class RemoteSnapshot implements SnapshotSource {
     }
 
     @Override
+    public void verify(long fileId) throws IOException {
+        reader.verify(fileId);
+    }
+
+    @Override
     public void close() {
-        connection.close();
+        reader.connection().close();
     }
 
     /** Serves the snapshot requests of one connection and passes other requests on. */
@@ -92,6 +100,7 @@ final class RemoteSnapshot implements SnapshotSource {
             return switch (type) {
                 case OPEN_SNAPSHOT -> open(new String(payload, UTF_8));
                 case READ_SNAPSHOT -> SnapshotRead.decode(payload).from(snapshot);
+                case VERIFY_SNAPSHOT -> verify(NodePayload.decode(payload).readLong());
                 default -> next.handle(type, payload);
             };
         }
@@ -99,6 +108,14 @@ final class RemoteSnapshot implements SnapshotSource {
         @Override
         public void serve(NodeStream stream) throws IOException {
             local.serveAppends(stream);
+        }
+
+        private byte[] verify(long fileId) throws IOException {
+            if (snapshot == null) {
+                throw new ProtocolException("no snapshot is open");
+            }
+            snapshot.verify(fileId);
+            return new byte[0];
         }
 
         private byte[] open(String clusterId) throws IOException {

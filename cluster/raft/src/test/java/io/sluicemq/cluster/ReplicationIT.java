@@ -228,6 +228,20 @@ class ReplicationIT {
     }
 
     @Test
+    void shouldReplicateAnAppendThatTakesLongerThanTheTimeout() throws IOException {
+        try (var proxy = TcpProxy.to(b.address.transferPort())) {
+            b.publicTransferPort = proxy.port();
+            a.catchUpLogBytes = 1024 * MIB;
+            formCluster();
+            proxy.limitBandwidth(125_000);
+
+            a.epoch.putDocument("burst", new byte[1_500_000]);
+
+            b.awaitDocument("burst");
+        }
+    }
+
+    @Test
     void shouldReplaceAConnectionThatHasDiedSilently() throws IOException {
         try (var proxy = TcpProxy.to(b.address.transferPort())) {
             b.publicTransferPort = proxy.port();

@@ -7,7 +7,8 @@ import java.io.IOException;
  * their ranges when they connect, and the connection uses the newest version that both support.
  *
  * <p>A change to anything that nodes send each other raises {@code newest}, and its code tests the negotiated version
- * and nothing else. Version 1 is that of release 0.1.0.
+ * and nothing else. Version 1 is that of release 0.1.0. Version 2 adds the keep-alive frames of a stream
+ * and the report of damage in a snapshot.
  *
  * @param oldest the oldest supported version, from 0 to {@code newest}
  * @param newest the newest supported version, at most 65,535
@@ -26,7 +27,7 @@ public record NodeProtocolVersions(int oldest, int newest) {
     private static final int MAX_VERSION = 0xFFFF;
 
     /** The range of this build. A test within one JVM passes another range to the component that it starts. */
-    public static final NodeProtocolVersions CURRENT = parse(System.getProperty(TEST_PROPERTY, "1-1"));
+    public static final NodeProtocolVersions CURRENT = parse(System.getProperty(TEST_PROPERTY, "1-2"));
 
     public NodeProtocolVersions {
         if (oldest < 0 || oldest > newest || newest > MAX_VERSION) {

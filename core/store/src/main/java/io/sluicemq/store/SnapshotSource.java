@@ -16,4 +16,7 @@ public interface SnapshotSource extends Closeable {
      * @throws IOException also if the file could not be kept; the recipient then continues with a newer snapshot
      */
     byte[] read(long fileId, long offset, int length) throws IOException;
+
+    /** Makes the source check a file whose copy is corrupt. If the damage is its own, it reports that and acts on it. */
+    default void verify(long fileId) throws IOException {}
 }

@@ -21,6 +21,7 @@ import java.nio.file.attribute.PosixFilePermissions;
 import java.time.Instant;
 import java.util.Arrays;
 import java.util.Map;
+import java.util.concurrent.TimeUnit;
 import java.util.zip.CRC32C;
 import org.jspecify.annotations.Nullable;
 
@@ -36,10 +37,15 @@ import org.jspecify.annotations.Nullable;
  */
 final class StandbyDirectory {
 
-    /** @param requestedMillis when the snapshot was requested, by this host's clock */
-    record Copy(SiteSnapshot snapshot, long requestedMillis) {
+    /**
+     * @param requestedMillis when the snapshot was requested, by this host's clock
+     * @param requestedNanos the same as a {@link System#nanoTime}, but not before the start of this process
+     */
+    record Copy(SiteSnapshot snapshot, long requestedMillis, long requestedNanos) {
+        /** The age keeps growing if the clock is set back. */
         long ageMillis() {
-            return Math.max(0, System.currentTimeMillis() - requestedMillis);
+            return Math.max(TimeUnit.NANOSECONDS.toMillis(System.nanoTime() - requestedNanos),
+                    System.currentTimeMillis() - requestedMillis);
         }
 
         boolean isFinal() {
@@ -89,7 +95,8 @@ final class StandbyDirectory {
                     + " away to start a new copy");
         }
         return new Copy(
-                SiteSnapshot.decode(Arrays.copyOfRange(bytes, Long.BYTES, length)), ByteBuffer.wrap(bytes).getLong());
+                SiteSnapshot.decode(Arrays.copyOfRange(bytes, Long.BYTES, length)), ByteBuffer.wrap(bytes).getLong(),
+                System.nanoTime());
     }
 
     private static int checksum(byte[] bytes, int length) {

@@ -8,7 +8,7 @@ import io.sluicemq.base.option.HostPort;
 import io.sluicemq.cluster.net.NodeConnection;
 import io.sluicemq.cluster.net.NodeNetwork;
 import io.sluicemq.cluster.net.NodeRequest;
-import io.sluicemq.cluster.net.SnapshotRead;
+import io.sluicemq.cluster.net.SnapshotReader;
 import io.sluicemq.cluster.standby.SiteProbe;
 import io.sluicemq.cluster.standby.SiteSnapshot;
 import io.sluicemq.cluster.standby.SiteState;
@@ -83,7 +83,7 @@ public final class StandbyReplicator implements AutoCloseable {
     private volatile boolean stopping;
 
     /** This field and the following ones are confined to the thread. */
-    private @Nullable NodeConnection connection;
+    private @Nullable SnapshotReader reader;
     private int sourceIndex;
     private int failedAttempts;
     private int verifiedFiles;
@@ -203,9 +203,9 @@ public final class StandbyReplicator implements AutoCloseable {
     private Duration round() throws StandbyRefusedException {
         List<HostPort> sources = options.sources();
         Duration pause = RETRY_PAUSE;
-        for (int left = sources.size() + (connection == null ? 0 : 1); left > 0 && !stopping; left--) {
+        for (int left = sources.size() + (reader == null ? 0 : 1); left > 0 && !stopping; left--) {
             HostPort source = sources.get(sourceIndex % sources.size());
-            boolean wasConnected = connection != null;
+            boolean wasConnected = reader != null;
             try {
                 copyFrom(source);
                 if (!wasConnected) {
@@ -223,8 +223,8 @@ public final class StandbyReplicator implements AutoCloseable {
             } catch (IOException e) {
                 problems.put(source.toString(), describe(e));
             }
-            Optional.ofNullable(connection).ifPresent(NodeConnection::close);
-            connection = null;
+            Optional.ofNullable(reader).map(SnapshotReader::connection).ifPresent(NodeConnection::close);
+            reader = null;
             sourceIndex = (sourceIndex + (wasConnected ? 0 : 1)) % sources.size();
         }
         if (!stopping && ++failedAttempts > 1) { // a single failure is usual when the source deletes a file
@@ -236,12 +236,12 @@ public final class StandbyReplicator implements AutoCloseable {
 
     private void copyFrom(HostPort source) throws IOException {
         SiteSnapshot own = directory.copy() instanceof StandbyDirectory.Copy copy ? copy.snapshot() : null;
-        if (connection == null) {
+        if (reader == null) {
             network.configure(options.networkSettings(
                     Map.of(StandbyPort.NAME, new NodeNetwork.Route(source.host(), 0, source.port()))));
-            connection = network.connect(StandbyPort.NAME);
+            reader = new SnapshotReader(network.connect(StandbyPort.NAME));
             // A source that has lost its disk fences itself when it learns of the copy.
-            var _ = connection.call(NodeRequest.COMPARE_SITES,
+            var _ = reader.connection().call(NodeRequest.COMPARE_SITES,
                     SiteProbe.encode((own == null ? SiteState.EMPTY : own.history().state()).asCopy()));
         }
         List<String> differences = differences();
@@ -251,17 +251,18 @@ public final class StandbyReplicator implements AutoCloseable {
                     differences.stream().limit(MAX_LOGGED_DIFFERENCES).map(LogSanitizer::sanitize).toList());
         }
         long requestedMillis = System.currentTimeMillis();
+        long requestedNanos = System.nanoTime();
         SiteSnapshot wanted =
-                SiteSnapshot.decode(connection.call(NodeRequest.OPEN_SNAPSHOT,
+                SiteSnapshot.decode(reader.connection().call(NodeRequest.OPEN_SNAPSHOT,
                         SiteSnapshot.Request.of(own).withDifferences(differences).encode()));
         if (wanted.documents().length == 0 && own != null) {
             wanted = wanted.withDocuments(own.documents());
         }
         var _ = configurationOf(wanted); // invalid documents must not become part of the copy
-        directory.install(new StandbyDirectory.Copy(wanted, requestedMillis), new RemoteFiles(connection, wanted));
+        directory.install(new StandbyDirectory.Copy(wanted, requestedMillis, requestedNanos), new RemoteFiles(reader, wanted));
     }
 
-    private record RemoteFiles(NodeConnection connection, SiteSnapshot snapshot) implements SnapshotSource {
+    private record RemoteFiles(SnapshotReader reader, SiteSnapshot snapshot) implements SnapshotSource {
         @Override
         public byte[] marker() throws IOException {
             return snapshot.journal().encode();
@@ -269,12 +270,17 @@ public final class StandbyReplicator implements AutoCloseable {
 
         @Override
         public byte[] read(long fileId, long offset, int length) throws IOException {
-            return new SnapshotRead(fileId, offset, length).call(connection);
+            return reader.read(fileId, offset, length);
+        }
+
+        @Override
+        public void verify(long fileId) throws IOException {
+            reader.verify(fileId);
         }
 
         @Override
         public void close() {
-            connection.close();
+            reader.connection().close();
         }
     }
 

@@ -295,6 +295,23 @@ class StandbyIT {
 
     @Test
     @Tag("full")
+    void shouldCopyABurstOverAPathOfOneMegabitPerSecond() throws Exception {
+        try (TcpProxy path = TcpProxy.to(configurePair(""))) {
+            editConfiguration("b", "127.0.0.1:\\d+", "127.0.0.1:" + path.port());
+            path.limitBandwidth(125_000);
+            try (InternalBroker a = serve("a")) {
+                publish(a, 50);
+                copyOnce("b");
+            }
+        }
+        assertThat(promote("b", Consent.ACCEPT_LOSS)).isZero();
+        try (InternalBroker b = serve("b")) {
+            assertThat(publish(b, 0)).isEqualTo(50);
+        }
+    }
+
+    @Test
+    @Tag("full")
     void shouldRequireConsentAfterARestartHasInterruptedTheFence() throws Exception {
         configurePair("");
         try (InternalBroker a = serve("a")) {

@@ -31,6 +31,7 @@ public final class TcpProxy implements AutoCloseable {
     private volatile int targetPort;
     private volatile long stallAfterBytes = Long.MAX_VALUE;
     private volatile boolean discardingResponses;
+    private volatile long bytesPerSecond = Long.MAX_VALUE;
     private volatile Duration delay = Duration.ZERO;
     private boolean requestsPartitioned;
     private boolean responsesPartitioned;
@@ -63,6 +64,11 @@ public final class TcpProxy implements AutoCloseable {
     /** Delays each write of at most 64 KiB, in both directions, and so also limits the bandwidth. */
     public void delay(Duration perWrite) {
         delay = perWrite;
+    }
+
+    /** Limits each direction of each connection. */
+    public void limitBandwidth(long perSecond) {
+        bytesPerSecond = perSecond;
     }
 
     /** While set, responses are lost. A connection that has lost a response loses all later ones too. */
@@ -214,7 +220,7 @@ public final class TcpProxy implements AutoCloseable {
                 if (requests) {
                     countRequest(length);
                 }
-                LockSupport.parkNanos(delay.toNanos());
+                LockSupport.parkNanos(delay.toNanos() + length * 1_000_000_000L / bytesPerSecond);
                 awaitPassage(requests, true);
                 discarding |= !requests && discardingResponses;
                 if (!discarding) {

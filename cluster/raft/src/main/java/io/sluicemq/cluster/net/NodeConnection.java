@@ -22,6 +22,7 @@ import java.net.SocketTimeoutException;
 import java.time.Duration;
 import java.util.Arrays;
 import java.util.Objects;
+import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
 import javax.net.ssl.SSLContext;
 import javax.net.ssl.SSLParameters;
@@ -38,7 +39,8 @@ import org.slf4j.LoggerFactory;
  * {@link NodeProtocolVersions}, to which the server adds its name. This handshake is the same in every version.
  *
  * <p>A frame is a type byte, a 32-bit length and the payload. A server sends keep-alive frames while it handles a
- * request, so one short timeout detects a dead peer however long the request takes.
+ * request, so one short timeout detects a dead peer however long the request takes. The timeout starts again whenever a
+ * part of a frame is transferred, so it does not depend on the bandwidth.
  */
 public final class NodeConnection implements AutoCloseable {
     static final int TICK_MILLIS = 100;
@@ -49,8 +51,13 @@ public final class NodeConnection implements AutoCloseable {
 
     private static final int MAX_FRAME_BYTES = 64 << 20;
     private static final int MAX_PREALLOCATED_BYTES = 5 << 20;
-    /** Extends the timeout of a large frame by one tick for this many bytes. */
+    /** The socket buffers hide the progress of a large frame from its sender, who waits one more tick for this many bytes. */
     private static final int BYTES_PER_TICK = 100_000;
+
+    /** From this protocol version on, the receiver of a stream reports that a message is still arriving. */
+    private static final int STREAM_KEEP_ALIVE_VERSION = 2;
+
+    private static final long STREAM_KEEP_ALIVE_NANOS = TimeUnit.MILLISECONDS.toNanos(500);
 
     private static final int IDLE_TICKS = 60_000 / TICK_MILLIS;
     private static final int NO_TIMEOUT = Integer.MAX_VALUE;
@@ -149,7 +156,7 @@ public final class NodeConnection implements AutoCloseable {
     }
 
     /** A socket copies each write into a direct buffer of the same size, which the thread then keeps. */
-    private static final class SlicedOutput extends FilterOutputStream {
+    private final class SlicedOutput extends FilterOutputStream {
         SlicedOutput(OutputStream target) {
             super(target);
         }
@@ -158,7 +165,17 @@ public final class NodeConnection implements AutoCloseable {
         public void write(byte[] bytes, int offset, int length) throws IOException {
             for (int done = 0; done < length; done += OUTPUT_BUFFER_BYTES) {
                 this.out.write(bytes, offset + done, Math.min(OUTPUT_BUFFER_BYTES, length - done));
+                if (!streaming) {
+                    onTransferred();
+                }
             }
+        }
+    }
+
+    /** The handshake has a fixed time, because its caller may not be authenticated. */
+    private void onTransferred() {
+        if (version > 0) {
+            remainingTicks.accumulateAndGet(timeoutTicks, Math::max);
         }
     }
 
@@ -319,15 +336,28 @@ public final class NodeConnection implements AutoCloseable {
     }
 
     private byte[] readPayload() throws IOException {
+        return readPayload(() -> {});
+    }
+
+    /** @param incomplete runs after each part of the payload but the last */
+    private byte[] readPayload(Progress incomplete) throws IOException {
         int length = in.readInt();
         checkLength(length, maxFrameBytes);
-        remainingTicks.set(timeoutTicks + length / BYTES_PER_TICK);
+        remainingTicks.set(timeoutTicks);
         byte[] payload = new byte[Math.min(length, MAX_PREALLOCATED_BYTES)];
-        in.readFully(payload);
-        while (payload.length < length) {
-            int received = payload.length;
-            payload = Arrays.copyOf(payload, Math.min(length, 2 * received));
-            in.readFully(payload, received, payload.length - received);
+        for (int received = 0; received < length;) {
+            if (received == payload.length) {
+                payload = Arrays.copyOf(payload, Math.min(length, 2 * received));
+            }
+            int count = in.read(payload, received, payload.length - received);
+            if (count < 0) {
+                throw new EOFException();
+            }
+            received += count;
+            onTransferred();
+            if (received < length) {
+                incomplete.onKeepAlive();
+            }
         }
         return payload;
     }
@@ -366,6 +396,9 @@ public final class NodeConnection implements AutoCloseable {
 
     /** Senders do not hold the monitor of the connection, because the timer of all connections needs it. */
     private final class MessageStream implements NodeStream {
+        private volatile boolean peerReceiving;
+        private long keepAliveDueNanos;
+
         MessageStream() {
             streaming = true;
             maxFrameBytes = MAX_MESSAGE_BYTES;
@@ -394,14 +427,34 @@ public final class NodeConnection implements AutoCloseable {
             timeoutTicks = (int) (timeout.toMillis() / TICK_MILLIS);
             remainingTicks.set(timeoutTicks);
             try {
-                return switch (in.readUnsignedByte()) {
-                    case MESSAGE -> readPayload();
+                int type;
+                while ((type = in.readUnsignedByte()) == KEEP_ALIVE) {
+                    readPayload();
+                    peerReceiving = true;
+                }
+                peerReceiving = false;
+                keepAliveDueNanos = System.nanoTime() + STREAM_KEEP_ALIVE_NANOS;
+                return switch (type) {
+                    case MESSAGE -> readPayload(this::onMessageIncomplete);
                     case FAILURE -> throw new RefusedException(readPayload());
                     default -> throw new ProtocolException("unexpected frame in a stream");
                 };
             } catch (IOException e) {
                 throw abort(e);
             }
+        }
+
+        /** The sender gets no reply until the whole message has arrived, and would take that for a failure. */
+        private void onMessageIncomplete() throws IOException {
+            if (version >= STREAM_KEEP_ALIVE_VERSION && System.nanoTime() - keepAliveDueNanos > 0) {
+                keepAliveDueNanos = System.nanoTime() + STREAM_KEEP_ALIVE_NANOS;
+                write(KEEP_ALIVE, 0, _ -> {});
+            }
+        }
+
+        @Override
+        public boolean isPeerReceiving() {
+            return peerReceiving;
         }
 
         @Override

@@ -28,5 +28,7 @@ public enum NodeRequest {
     /** Exchanges the roles and incarnations of two sites. Only the port for a standby serves it. */
     COMPARE_SITES,
     /** Turns the connection into a {@link NodeStream} of the caller's appends. A refusal leaves it open for requests. */
-    APPEND_STREAM
+    APPEND_STREAM,
+    /** Asks the source to verify a file of the open snapshot, because its copy is corrupt. Since version 2. */
+    VERIFY_SNAPSHOT
 }

@@ -17,10 +17,13 @@ public interface NodeStream extends AutoCloseable {
     /**
      * Returns the next message.
      *
-     * @param timeout closes the stream if the message does not arrive in this time, or if the next call does not follow
+     * @param timeout closes the stream if no byte arrives in this time, or if the next call does not follow
      *     in this time. Sending does not extend it, so it also ends a half-open connection and a blocked sender.
      */
     byte[] receive(Duration timeout) throws IOException;
+
+    /** Returns whether the last frame from the peer has reported that a message is still arriving there. */
+    boolean isPeerReceiving();
 
     /** Tells the peer why the stream ends, which its {@link #receive} throws, and closes the stream. May block. */
     void fail(Throwable cause);

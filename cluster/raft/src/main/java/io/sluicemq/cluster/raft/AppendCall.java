@@ -6,6 +6,7 @@ import java.io.IOException;
 import java.time.Duration;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
+import java.util.concurrent.Future;
 import org.apache.ratis.proto.RaftProtos.AppendEntriesReplyProto;
 import org.apache.ratis.proto.RaftProtos.AppendEntriesRequestProto;
 import org.apache.ratis.thirdparty.io.grpc.ClientCall;
@@ -97,6 +98,11 @@ final class AppendCall extends ClientCall<AppendEntriesRequestProto, AppendEntri
 
     boolean isConnected() {
         return connected.isDone() && !ended;
+    }
+
+    /** Returns whether the follower reports that an append is still arriving. The stream ends if it stops. */
+    boolean isFollowerReceiving() {
+        return !ended && connected.state() == Future.State.SUCCESS && connected.resultNow().isPeerReceiving();
     }
 
     /** Does not block. */

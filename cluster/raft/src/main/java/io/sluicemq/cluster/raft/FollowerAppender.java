@@ -87,6 +87,10 @@ final class FollowerAppender extends GrpcLogAppender {
         if (Math.min(TimeUnit.MILLISECONDS.toNanos(silentMillis), now - timedOutNanos) < timeoutNanos || !isRunning()) {
             return false;
         }
+        // On a slow path, one append can take longer than the timeout.
+        if (call instanceof AppendCall current && current.isFollowerReceiving()) {
+            return false;
+        }
         timedOutNanos = now;
         if (silentMillis > REPORT_AFTER_MILLIS) {
             LogEvent.CLUSTER_REPLICATION_FAILED.log(

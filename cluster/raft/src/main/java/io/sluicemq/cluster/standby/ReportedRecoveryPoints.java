@@ -3,6 +3,7 @@ package io.sluicemq.cluster.standby;
 import java.util.HashMap;
 import java.util.Map;
 import java.util.OptionalLong;
+import java.util.concurrent.TimeUnit;
 
 /**
  * The recovery points that standbys have reported to their source, by the subject of their certificates. A source cannot
@@ -15,22 +16,43 @@ final class ReportedRecoveryPoints {
     /** The age at which the alert fires. */
     static final long STALE_MILLIS = 60_000;
 
-    private final Map<String, Long> pointsMillis = new HashMap<>();
+    /**
+     * @param takenMillis identifies the copy
+     * @param nanos the recovery point as a {@link System#nanoTime}, so that a change of the clock does not affect its age
+     */
+    private record Point(long takenMillis, long nanos) {}
 
-    /** A new identity is ignored while the table is full, so that it cannot displace one that lags. */
-    synchronized void report(String identity, long pointMillis) {
-        if (pointsMillis.size() < MAX_IDENTITIES || pointsMillis.containsKey(identity)) {
-            pointsMillis.merge(identity, pointMillis, Math::max);
+    private final Map<String, Point> points = new HashMap<>();
+
+    /** Records a copy of a snapshot that this process has opened at a {@link System#nanoTime}. */
+    synchronized void report(String identity, long takenMillis, long openedNanos) {
+        // A new identity is ignored while the table is full, so that it cannot displace one that lags.
+        if (points.size() < MAX_IDENTITIES || points.containsKey(identity)) {
+            points.merge(identity, new Point(takenMillis, openedNanos),
+                    (known, next) -> next.takenMillis != known.takenMillis && next.nanos - known.nanos > 0
+                            ? next
+                            : known);
         }
     }
 
-    /** Empty until a standby has reported a copy. */
-    synchronized OptionalLong oldestMillis() {
-        return pointsMillis.values().stream().mapToLong(Long::longValue).min();
+    /** Records a copy of which only the clock tells the age. One from the future has no known age. */
+    void reportByClock(String identity, long takenMillis, long nowMillis, long nowNanos) {
+        if (takenMillis >= 0 && takenMillis <= nowMillis) {
+            report(identity, takenMillis, nowNanos - TimeUnit.MILLISECONDS.toNanos(nowMillis - takenMillis + 1));
+        }
+    }
+
+    /** Returns the age of the oldest copy, rounded up. It is empty until a standby has reported one. */
+    synchronized OptionalLong oldestAgeMillis(long nowNanos) {
+        return points.values().stream().mapToLong(each -> ageMillis(each, nowNanos)).max();
+    }
+
+    private static long ageMillis(Point point, long nowNanos) {
+        return Math.max(0, Math.ceilDiv(nowNanos - point.nanos, TimeUnit.MILLISECONDS.toNanos(1)));
     }
 
     /** Forgets the standbys that have been retired. One that only lags returns with its next report. */
-    synchronized void forgetStale(long nowMillis) {
-        pointsMillis.values().removeIf(point -> nowMillis - point > STALE_MILLIS);
+    synchronized void forgetStale(long nowNanos) {
+        points.values().removeIf(each -> ageMillis(each, nowNanos) > STALE_MILLIS);
     }
 }

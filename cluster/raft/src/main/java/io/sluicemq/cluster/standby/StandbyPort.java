@@ -69,15 +69,14 @@ public final class StandbyPort implements AutoCloseable {
 
     /** Applies the rate, and the certificates to new connections, and forgets the standbys that no longer report. */
     void configure(StandbyOptions options) {
-        recoveryPoints.forgetStale(System.currentTimeMillis());
+        recoveryPoints.forgetStale(System.nanoTime());
         bytesPerSecond = options.bytesPerSecond();
         network.configure(options.networkSettings(Map.of()));
     }
 
     /** Returns the age of the oldest copy among the standbys that have reported to this process. */
     OptionalLong recoveryPointAgeMillis() {
-        return recoveryPoints.oldestMillis().stream().map(point -> Math.max(0, System.currentTimeMillis() - point))
-                .findFirst();
+        return recoveryPoints.oldestAgeMillis(System.nanoTime());
     }
 
     /** Waits for the caller's turn, and postpones the next one by the cost. */
@@ -147,6 +146,7 @@ public final class StandbyPort implements AutoCloseable {
 
         private byte[] open(SiteSnapshot.Request request) throws IOException {
             if (offered != null && offered.takenMillis() == request.takenMillis() && offered.end() == request.end()) {
+                recoveryPoints.report(identity, request.takenMillis(), offeredNanos);
                 source.onCopied(identity,
                         new CompletedCopies.Copy(offeredNanos, LogSanitizer.sanitize(request.differences(),
                                 SiteSnapshot.Request.MAX_DIFFERENCES_LENGTH)));
@@ -156,8 +156,9 @@ public final class StandbyPort implements AutoCloseable {
             offered = SiteSnapshot.Request.of(opened.snapshot());
             offeredNanos = openedNanos;
             files = opened.files();
-            if (opened.snapshot().continues(request) && request.takenMillis() <= opened.snapshot().takenMillis()) {
-                recoveryPoints.report(identity, request.takenMillis());
+            if (opened.snapshot().continues(request)) {
+                recoveryPoints.reportByClock(identity, request.takenMillis(), opened.snapshot().takenMillis(),
+                        openedNanos);
             }
             paceBytes(opened.snapshot().documents().length); // they were read even if they are not sent
             return opened.snapshot().asResponseTo(request).encode();
