@@ -378,6 +378,15 @@ tests:
       - expr: count by (alertname) (ALERTS{alertstate="firing"})
         eval_time: 20m
         exp_samples: [{labels: '{alertname="SluiceMQTargetsMissing"}', value: 1}]
+  - name: StandbyIncomplete
+    interval: 1m
+    input_series:
+      - {series: sluicemq_standby_incomplete, values: 0+0x10 1+0x10}
+    promql_expr_test:
+      - {expr: 'ALERTS{alertname="SluiceMQStandbyIncomplete"}', eval_time: 10m, exp_samples: []}
+      - expr: count by (alertname) (ALERTS{alertname="SluiceMQStandbyIncomplete",alertstate="firing"})
+        eval_time: 15m
+        exp_samples: [{labels: '{alertname="SluiceMQStandbyIncomplete"}', value: 1}]
   - name: StandbyBehind
     interval: 1m
     input_series:

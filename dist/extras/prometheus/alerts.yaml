@@ -373,3 +373,11 @@ groups:
         annotations:
           summary: "The standby's copy is more than a minute old, according to {{ $labels.instance }}"
           runbook: docs/guides/runbook.md#sluicemqstandbybehind
+      - alert: SluiceMQStandbyIncomplete
+        expr: sluicemq_standby_incomplete == 1
+        for: 2m
+        labels:
+          severity: warning
+        annotations:
+          summary: "The standby has no complete copy and cannot be promoted, according to {{ $labels.instance }}"
+          runbook: docs/guides/runbook.md#sluicemqstandbyincomplete

@@ -38,6 +38,10 @@ public final class ForcedRecovery {
         Map<String, byte[]> documents;
         long last;
         try (Replica replica = files.openReplica(new OfflineListener())) {
+            if (!replica.isComplete()) {
+                throw new IOException("the journal of node " + old.node() + " is incomplete, because it has deleted"
+                        + " obsolete files to catch up; nothing was changed. Recover another node");
+            }
             last = new RaftDirectory(files, old.clusterId()).replay(replica.marker(), replica::apply);
             replica.flush();
             documents = replica.documents();

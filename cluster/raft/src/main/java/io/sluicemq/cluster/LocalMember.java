@@ -29,6 +29,7 @@ import java.net.ServerSocket;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.Comparator;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -52,14 +53,19 @@ final class LocalMember implements RaftEvents, ReplicaListener {
     private static final Logger LOG = LoggerFactory.getLogger(LocalMember.class);
     private static final Duration ABANDONED_JOIN = Duration.ofSeconds(5);
 
+    /** A catch-up leaves this much space for the markers. */
+    private static final long COPY_MARGIN_BYTES = 16 << 20;
+
+    private static final long CATCH_UP_RETRY_NANOS = TimeUnit.SECONDS.toNanos(1);
+
     private enum Phase {
         STARTING,
         UNJOINED,
-        /** Copying files from another member. */
+        /** Copying files from another member, or waiting for one because the replica is incomplete. */
         COPYING,
         JOIN_INTERRUPTED,
         RUNNING,
-        /** Does not replicate until disk space is freed. */
+        /** Does not replicate until disk space is freed, or a catch-up would free it. */
         DISK_FULL,
         REMOVED,
         FOREIGN,
@@ -93,6 +99,11 @@ final class LocalMember implements RaftEvents, ReplicaListener {
     private volatile @Nullable String snapshotSource;
     private volatile long usableBytes;
     private volatile boolean hasJournal;
+
+    /** The disk space that the last catch-up has lacked, or 0. */
+    private volatile long lackingBytes;
+
+    private long nextCatchUpNanos = System.nanoTime();
     private volatile NodeHealth health = NodeHealth.UNKNOWN;
 
     LocalMember(Supplier<ClusterOptions> options, NodeNetwork network, ClusterListener listener, Runnable roleChanged) {
@@ -130,7 +141,7 @@ final class LocalMember implements RaftEvents, ReplicaListener {
         } catch (IOException e) {
             throw NodeNetwork.cannotListen(consensusAddress, e);
         }
-        usableBytes = listener.freeDiskBytes(files.data());
+        measureDisk();
         hasJournal = files.hasJournal();
         try {
             MemberIdentity stored = files.hasClusterState() ? files.readIdentity() : null;
@@ -171,6 +182,12 @@ final class LocalMember implements RaftEvents, ReplicaListener {
         long start = System.nanoTime();
         Replica verified = openReplica();
         requireReadable(ClusterRecordVersion.of(verified));
+        if (!verified.isComplete()) {
+            // The log and the vote stay as they are, so the member has forgotten nothing when it votes again.
+            lastMembership = directory(member).readMembership();
+            phase = Phase.COPYING;
+            return;
+        }
         long opened = System.nanoTime();
         var server = new RaftMember(member, directory(member), verified, network, settings, this);
         server.start();
@@ -180,6 +197,7 @@ final class LocalMember implements RaftEvents, ReplicaListener {
                 TimeUnit.NANOSECONDS.toMillis(opened - start),
                 TimeUnit.NANOSECONDS.toMillis(System.nanoTime() - opened));
         snapshotSource = null;
+        lackingBytes = 0;
         raft = server;
         phase = Phase.RUNNING;
         listener.onDocumentsChanged();
@@ -270,8 +288,15 @@ final class LocalMember implements RaftEvents, ReplicaListener {
             fail(e);
             throw e;
         }
-        try (RemoteSnapshot snapshot = openSnapshot(MemberIdentity.nodeOf(leader.memberId()), joiner)) {
-            openReplica().install(snapshot);
+        String source = MemberIdentity.nodeOf(leader.memberId());
+        try (RemoteSnapshot snapshot = openSnapshot(source, joiner)) {
+            long lacking = DiskSpacePolicy.RESERVED_BYTES - freeBytesAfter(snapshot);
+            if (lacking > 0 && files.deleteSetAsideJournalFiles(lacking)) {
+                LogEvent.CLUSTER_FILES_SET_ASIDE.log(LOG,
+                        "Deleted {} MiB of the corrupt files that were set aside, because the copy needs the space",
+                        Math.ceilDiv(lacking, 1 << 20));
+            }
+            install(source, snapshot);
             directory(joiner).format(snapshot.membership());
         } catch (IOException | RuntimeException e) {
             phase = Phase.JOIN_INTERRUPTED;
@@ -286,33 +311,101 @@ final class LocalMember implements RaftEvents, ReplicaListener {
 
     private RemoteSnapshot openSnapshot(String source, MemberIdentity member) throws IOException {
         LongSupplier rate = () -> options.get().catchUpBytesPerSecond();
-        var snapshot = new RemoteSnapshot(network, source, member.clusterId(), rate);
+        return new RemoteSnapshot(network, source, member.clusterId(), rate);
+    }
+
+    private long measureDisk() {
+        long bytes = listener.freeDiskBytes(files.data());
+        usableBytes = bytes;
+        return bytes;
+    }
+
+    private long freeBytesAfter(RemoteSnapshot snapshot) throws IOException {
+        return measureDisk() + openReplica().bytesFreedBy(snapshot);
+    }
+
+    private void install(String source, RemoteSnapshot snapshot) throws IOException {
         LogEvent.CLUSTER_CATCHING_UP.log(LOG, "Copying data from node {}", source);
-        return snapshot;
+        openReplica().install(snapshot, () -> measureDisk() - COPY_MARGIN_BYTES);
     }
 
     /** Ratis is stopped meanwhile, so it needs no way to switch snapshots other than an ordinary start. */
     private void catchUp(String source, MemberIdentity member) throws IOException {
         snapshotSource = null;
         try (RemoteSnapshot snapshot = openSnapshot(source, member)) {
+            long required = phase == Phase.DISK_FULL ? DiskSpacePolicy.RESERVED_BYTES : COPY_MARGIN_BYTES;
+            lackingBytes = Math.max(0, required - freeBytesAfter(snapshot));
+            if (lackingBytes > 0) {
+                throw new IOException("its journal needs " + Math.ceilDiv(lackingBytes, 1 << 20)
+                        + " MiB more disk space on this node");
+            }
             stopRaft(Phase.COPYING);
             // The membership goes first, because the snapshot replaces the entries that changed it.
             if (snapshot.membership().index() > report().membershipIndex()) {
                 directory(member).writeMembership(snapshot.membership());
             }
-            openReplica().install(snapshot);
+            install(source, snapshot);
         } catch (IOException e) {
             LogEvent.CLUSTER_OPERATION_FAILED.log(LOG, catchUpLog, System.nanoTime(), "Copying from node {} failed: {}",
                     source, e.toString());
         }
-        if (raft == null && failure == null) {
+        if (phase == Phase.COPYING && failure == null) {
             run(member);
         }
+        if (raft == null || lackingBytes > 0) {
+            nextCatchUpNanos = System.nanoTime() + CATCH_UP_RETRY_NANOS;
+        }
+    }
+
+    private boolean isCatchUpDue() {
+        return System.nanoTime() - nextCatchUpNanos >= 0;
+    }
+
+    /**
+     * Without Ratis, no leader asks this member to catch up. Any running member's files contain only committed entries,
+     * so it needs no leader either, whose election may depend on its vote.
+     */
+    private void catchUpWhileStopped(MemberIdentity member, NodeMonitor monitor) throws IOException {
+        if (stopIfExcluded(member, monitor) || !isCatchUpDue()) {
+            return;
+        }
+        NodeReport self = report();
+        Optional<String> source = monitor.peers().stream()
+                .map(node -> Map.entry(node, monitor.latest(node)))
+                .filter(peer -> peer.getValue().incarnation() != 0
+                        && peer.getValue().clusterId().equals(self.clusterId())
+                        && peer.getValue().appliedIndex() >= self.appliedIndex())
+                .max(Comparator.comparingLong(peer -> peer.getValue().appliedIndex()))
+                .map(Map.Entry::getKey);
+        if (source.isPresent()) {
+            catchUp(source.get(), member);
+        }
+    }
+
+    /** Stops this node if it no longer belongs to the cluster of its peers, and returns whether it did. */
+    private boolean stopIfExcluded(MemberIdentity member, NodeMonitor monitor) throws IOException {
+        if (monitor.peers().stream().map(monitor::latest).anyMatch(this::isRemovedAccordingTo)) {
+            stop(Phase.REMOVED);
+            LogEvent.CLUSTER_NOT_A_MEMBER.log(LOG, "This node was {}", report().problem());
+        } else if (monitor.peers().stream().map(monitor::latest).map(NodeReport::clusterId)
+                .anyMatch(member::isReplacedBy)) {
+            // The file keeps this node stopped even if it cannot reach the new cluster later.
+            DurableFiles.sync(Files.write(files.replacedFile(), new byte[0]));
+            DurableFiles.sync(files.cluster());
+            stopAsReplaced();
+        } else if (monitor.hasForeignMajority(member)) {
+            // The only member of another cluster would otherwise elect itself and serve this cluster's clients.
+            stop(Phase.FOREIGN);
+            LogEvent.CLUSTER_NOT_A_MEMBER.log(LOG, "This node is {}", report().problem());
+        } else {
+            return false;
+        }
+        return true;
     }
 
     /** Acts on failures, removal and the need for a snapshot, and purges the log. Called periodically. */
     synchronized void maintain(NodeMonitor monitor) {
-        usableBytes = listener.freeDiskBytes(files.data());
+        measureDisk();
         RaftMember server = raft;
         MemberIdentity member = identity;
         String source = snapshotSource;
@@ -327,25 +420,21 @@ final class LocalMember implements RaftEvents, ReplicaListener {
                 fail(e);
             }
         }
-        if (reported != null || server == null || member == null) {
+        if (reported != null || member == null) {
             return;
         }
         try {
+            if (server == null) {
+                if (phase == Phase.COPYING || phase == Phase.DISK_FULL) {
+                    catchUpWhileStopped(member, monitor);
+                }
+                return;
+            }
             requireReadable(ClusterRecordVersion.of(server.replica()));
-            if (monitor.peers().stream().map(monitor::latest).anyMatch(this::isRemovedAccordingTo)) {
-                stop(Phase.REMOVED);
-                LogEvent.CLUSTER_NOT_A_MEMBER.log(LOG, "This node was {}", report().problem());
-            } else if (monitor.peers().stream().map(monitor::latest).map(NodeReport::clusterId)
-                    .anyMatch(member::isReplacedBy)) {
-                // The file keeps this node stopped even if it cannot reach the new cluster later.
-                DurableFiles.sync(Files.write(files.replacedFile(), new byte[0]));
-                DurableFiles.sync(files.cluster());
-                stopAsReplaced();
-            } else if (monitor.hasForeignMajority(member)) {
-                // The only member of another cluster would otherwise elect itself and serve this cluster's clients.
-                stop(Phase.FOREIGN);
-                LogEvent.CLUSTER_NOT_A_MEMBER.log(LOG, "This node is {}", report().problem());
-            } else if (!server.isHealthy()) {
+            if (stopIfExcluded(member, monitor)) {
+                return;
+            }
+            if (!server.isHealthy()) {
                 LogEvent.CLUSTER_OPERATION_FAILED.log(LOG, "Replication stopped; verifying the log and restarting");
                 stopRaft(Phase.STARTING);
                 run(member);
@@ -360,7 +449,7 @@ final class LocalMember implements RaftEvents, ReplicaListener {
                 }
                 stopRaft(Phase.STARTING);
                 run(member);
-            } else if (source != null) {
+            } else if (source != null && isCatchUpDue()) {
                 catchUp(source, member);
             } else {
                 for (String node : monitor.peers()) {
@@ -574,15 +663,24 @@ final class LocalMember implements RaftEvents, ReplicaListener {
             case JOIN_INTERRUPTED -> "waiting for a leader to complete its join";
             case DISK_FULL ->
                 "out of disk space, and replicates again when " + (DiskSpacePolicy.RESERVED_BYTES >> 20)
-                        + " MiB are free";
+                        + " MiB are free, or would be after a catch-up";
             case REMOVED -> "removed from the cluster";
             case FOREIGN -> "using the data directory of another cluster; empty the directory and replace the node";
             case REPLACED -> "stopped, because forced recovery on another node has replaced its cluster; restart it"
                     + " with an empty data directory and run 'sluicemq cluster add'";
             case STARTING -> "verifying its files";
             case CORRUPT, STOPPED -> "stopped";
-            case COPYING, RUNNING -> state == NodeState.CATCHING_UP ? "catching up with the leader" : "";
+            case COPYING, RUNNING -> state == NodeState.CATCHING_UP ? describeCatchUp() : "";
         };
+    }
+
+    private String describeCatchUp() {
+        long lacking = lackingBytes;
+        return "catching up with the leader"
+                + (replica instanceof Replica open && !open.isComplete()
+                        ? ", and has deleted obsolete files, so it does not vote until its copy is complete"
+                        : "")
+                + (lacking > 0 ? "; it needs " + Math.ceilDiv(lacking, 1 << 20) + " MiB more disk space" : "");
     }
 
     @Override

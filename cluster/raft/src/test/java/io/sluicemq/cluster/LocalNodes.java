@@ -15,6 +15,7 @@ import io.sluicemq.store.replica.Epoch;
 import io.sluicemq.testkit.FreePorts;
 import io.sluicemq.testkit.RunsElections;
 import io.sluicemq.testkit.TestDeadline;
+import java.io.File;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.Files;
@@ -100,6 +101,10 @@ public final class LocalNodes implements AutoCloseable {
         long catchUpLogBytes = 1 << 20;
         int maxRecordVersion = RecordVersion.CURRENT.number();
         volatile long freeDiskBytes = 1L << 40;
+
+        /** If it is positive, the journals in the data directory take their space from a disk of this size. */
+        volatile long diskBytes;
+
         volatile Epoch epoch;
         /** The consensus port as the other nodes know it. */
         int publicPort = address.port();
@@ -250,7 +255,13 @@ public final class LocalNodes implements AutoCloseable {
 
         @Override
         public long freeDiskBytes(Path directory) {
-            return freeDiskBytes;
+            return diskBytes > 0 ? diskBytes - journalBytes(directory.toFile()) : freeDiskBytes;
+        }
+
+        private static long journalBytes(File file) {
+            return file.listFiles() instanceof File[] children
+                    ? Stream.of(children).mapToLong(Node::journalBytes).sum()
+                    : file.getParentFile().getName().equals("log") ? file.length() : 0;
         }
 
         @Override

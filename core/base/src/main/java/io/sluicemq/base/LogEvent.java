@@ -331,7 +331,7 @@ public enum LogEvent {
             "This node's files are corrupt or incomplete. It does not vote until the leader has rebuilt it.",
             "Check the disk. The rebuild is automatic while the other members form a majority."),
     CLUSTER_FILES_SET_ASIDE(5510, Level.WARN,
-            "Corrupt files were moved to a `set-aside` directory before a rebuild.",
+            "Corrupt files were moved to a `set-aside` directory before a rebuild, or deleted there for lack of space.",
             "Delete that directory when the node is a follower again."),
     CLUSTER_OPERATION_FAILED(5511, Level.WARN,
             "A background operation of the cluster failed, such as a rebuild or a leadership transfer.",
@@ -385,7 +385,7 @@ public enum LogEvent {
             "Check that node and its network. Its clients must reconnect to another node."),
     STANDBY_COPYING(5601, Level.INFO, "A standby has connected to its source and completed a copy.", "None."),
     STANDBY_BEHIND(5602, Level.WARN,
-            "A standby cannot copy from any source. Shows the reason for each. Its copy is unchanged.",
+            "A standby cannot copy from any source. Shows the reason for each.",
             "Check the network, the certificates and `standby.sources`."),
     STANDBY_PROMOTED(5603, Level.INFO, "A standby was promoted. Shows its recovery point.",
             "Redirect the clients."),
@@ -406,6 +406,12 @@ public enum LogEvent {
             "Expect duplicates on the linked brokers."),
     PEER_PROMOTED(5610, Level.WARN, "A linked broker has a new incarnation. Its earlier ones are refused from now on.",
             "If its promotion was unplanned, expect duplicates."),
+    STANDBY_INCOMPLETE(5611, Level.WARN,
+            "A standby has deleted obsolete files to catch up, or has found its copy corrupt. It cannot be promoted until it has caught up.",
+            "If the source is reachable, wait. Otherwise see the alert `SluiceMQStandbyIncomplete`."),
+    STANDBY_SOURCE_DAMAGED(5612, Level.WARN,
+            "A standby has copied a journal that is corrupt at its source. The copy lacks only the corrupt records.",
+            "Check the source's disk."),
 
     // ---- 6: management
 

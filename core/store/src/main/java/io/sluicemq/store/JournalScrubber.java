@@ -97,8 +97,43 @@ public final class JournalScrubber {
         return dueNanos - now;
     }
 
-    /** Recovery needs one of the two, so a corrupt one must be replaced before the other fails. */
-    private void verifyCheckpoints() {
+    /**
+     * Checks a whole segment on the calling thread, because a copy of it is corrupt. Recovery cannot pass a corrupt record,
+     * so new checkpoints are requested unless it lies before the given position.
+     */
+    void verifyNow(JournalSegment segment, long replayStart) throws IOException {
+        long synced = journal.synced();
+        segment.beginRead();
+        try (DiskFile file = segment.deleted ? null : disk.openReadOnly(segment.fileName());
+                Arena arena = Arena.ofConfined()) {
+            if (file == null) {
+                return;
+            }
+            if (SegmentHeader.readIfIntact(file, disk.location()) == null) {
+                onCorrupt(segment, segment.start, "invalid segment header");
+            }
+            SegmentScanner scanner = new SegmentScanner(file, segment, journal.journalId(), 0);
+            scanner.setAllocator(bytes -> arena.allocate(bytes).asByteBuffer());
+            boolean replayed = false;
+            for (boolean more = true; more && scanner.endPosition() < synced;) {
+                SegmentScanner.ScanResult found = scanner.next();
+                more = found == SegmentScanner.ScanResult.RECORD;
+                if (found == SegmentScanner.ScanResult.NONE) {
+                    onCorrupt(segment, scanner.position(), "invalid record");
+                    replayed |= scanner.position() >= replayStart;
+                    more = scanner.skipCorrupt();
+                }
+            }
+            if (replayed) {
+                journal.mirrorListener().onCheckpointCorrupt();
+            }
+        } finally {
+            segment.endRead();
+        }
+    }
+
+    /** Recovery needs one of the two, so a corrupt one must be replaced before the other fails. Thread-safe. */
+    void verifyCheckpoints() {
         try {
             for (Disk.Entry each : disk.list()) {
                 if (CheckpointFile.isName(each.name()) && isCorrupt(each.name())) {

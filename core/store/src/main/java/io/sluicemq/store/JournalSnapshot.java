@@ -26,6 +26,7 @@ public final class JournalSnapshot implements SnapshotSource {
     private final Journal journal;
     private final Disk disk;
     private final ActiveSegmentList segments;
+    private final CheckpointWriter checkpoints;
     private final long copiedEnd;
     private final SegmentPin pin;
     private final @Nullable DiskFile checkpoint;
@@ -42,6 +43,7 @@ public final class JournalSnapshot implements SnapshotSource {
         this.journal = journal;
         this.disk = disk;
         this.segments = segments;
+        this.checkpoints = checkpoints;
         this.copiedEnd = copiedEnd;
         this.pin = journal.pin(this::covers);
         DiskFile opened = null;
@@ -150,6 +152,22 @@ public final class JournalSnapshot implements SnapshotSource {
             }
         }
         throw new NoSuchFileException(SegmentHeader.fileName(start), null, "deleted before it was copied");
+    }
+
+    /** Returns about how many bytes {@link #verify} reads. */
+    public long verifiedBytes(long fileId) {
+        return fileId == JournalManifest.CHECKPOINT_FILE
+                ? CheckpointWriter.MAX_RETAINED * manifest.checkpointBytes()
+                : segments.find(fileId) instanceof JournalSegment segment ? segment.sizeBytes() : 0;
+    }
+
+    @Override
+    public void verify(long fileId) throws IOException {
+        if (fileId == JournalManifest.CHECKPOINT_FILE) {
+            journal.scrubber().verifyCheckpoints();
+        } else if (segments.find(fileId) instanceof JournalSegment segment) {
+            journal.scrubber().verifyNow(segment, checkpoints.replayStart());
+        }
     }
 
     private static IOException invalid(long fileId, long offset, int length) {

@@ -178,7 +178,7 @@ record FormerSite(String name, long sharedRun, long fork, boolean replicated) {
         }
     }
 
-    /** Deletes the former sites that have nothing of their own. The directory must have a complete copy. */
+    /** Deletes the former sites that have nothing of their own. The directory must have a complete copy, or lack the space for one. */
     static void deleteReplicated(Path data) throws IOException {
         try (Stream<Path> files = Files.list(data)) {
             for (Path each : files.filter(file -> file.getFileName().toString().startsWith(PREFIX)).toList()) {

@@ -1,5 +1,7 @@
 package io.sluicemq.standby;
 
+import io.sluicemq.base.CountFormat;
+import io.sluicemq.base.LogEvent;
 import io.sluicemq.cluster.standby.SiteHistory;
 import io.sluicemq.cluster.standby.SiteSnapshot;
 import io.sluicemq.datadir.DataDirectory;
@@ -9,6 +11,7 @@ import io.sluicemq.shard.catalog.LocalShard;
 import io.sluicemq.store.CorruptJournalException;
 import io.sluicemq.store.JournalCopy;
 import io.sluicemq.store.SnapshotSource;
+import io.sluicemq.store.disk.DiskFullException;
 import io.sluicemq.store.disk.DurableFiles;
 import io.sluicemq.store.disk.FileSystemDisk;
 import java.io.IOException;
@@ -20,10 +23,14 @@ import java.nio.file.StandardCopyOption;
 import java.nio.file.attribute.PosixFilePermissions;
 import java.time.Instant;
 import java.util.Arrays;
+import java.util.HashMap;
 import java.util.Map;
+import java.util.Optional;
 import java.util.concurrent.TimeUnit;
 import java.util.zip.CRC32C;
 import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
  * A standby's files in a data directory that the caller has locked. One thread changes them at a time.
@@ -32,6 +39,7 @@ import org.jspecify.annotations.Nullable;
  * standby/log/      the journal's copy; while it exists, no broker starts on the directory
  * standby/state     the committed {@link Copy} and its CRC-32C; replacing it advances the copy
  * standby/run       the run of the source from which the uncommitted data comes
+ * standby/damage    the ranges of the journal that are corrupt at the source, as pairs of positions
  * standby/adopting  see {@link FormerSite}
  * </pre>
  */
@@ -65,12 +73,18 @@ final class StandbyDirectory {
         }
     }
 
+    /** Leaves space for the state, in addition to its documents. */
+    private static final long RESERVED_BYTES = 1 << 20;
+
+    private static final Logger LOG = LoggerFactory.getLogger(StandbyDirectory.class);
+
     private final Path data;
     private final Path root;
     private final Path journal;
     private final JournalCopy files;
     private volatile @Nullable Copy copy;
     private long run;
+    private volatile Map<Long, Long> storedDamage = Map.of();
 
     StandbyDirectory(Path data) throws IOException {
         this.data = data;
@@ -79,8 +93,10 @@ final class StandbyDirectory {
         if (DataDirectory.isStandby(data)) {
             DurableFiles.sync(root); // the last process may have been killed directly after it replaced the state
             copy = readState();
+            storedDamage = readDamage();
         }
-        this.files = new JournalCopy(new FileSystemDisk(journal), copy == null ? null : copy.snapshot.journal());
+        this.files = new JournalCopy(new FileSystemDisk(journal), copy == null ? null : copy.snapshot.journal(),
+                storedDamage);
     }
 
     private @Nullable Copy readState() throws IOException {
@@ -99,6 +115,55 @@ final class StandbyDirectory {
                 System.nanoTime());
     }
 
+    /** It needs no checksum: a range that it lacks is compared with the source again. */
+    private Map<Long, Long> readDamage() throws IOException {
+        Path file = root.resolve("damage");
+        Map<Long, Long> ranges = new HashMap<>();
+        ByteBuffer in = ByteBuffer.wrap(Files.exists(file) ? DurableFiles.read(file) : new byte[0]);
+        while (in.remaining() >= 2 * Long.BYTES) {
+            ranges.put(in.getLong(), in.getLong());
+        }
+        return ranges;
+    }
+
+    private void storeDamage() throws IOException {
+        Map<Long, Long> ranges = new HashMap<>(files.damage());
+        if (!ranges.equals(storedDamage)) {
+            ByteBuffer out = ByteBuffer.allocate(2 * Long.BYTES * ranges.size());
+            ranges.forEach((from, to) -> out.putLong(from).putLong(to));
+            DurableFiles.replace(root.resolve("damage"), out.array());
+            boolean hasGrown = !storedDamage.keySet().containsAll(ranges.keySet());
+            storedDamage = ranges;
+            if (hasGrown) {
+                LogEvent.STANDBY_SOURCE_DAMAGED.log(LOG, "{}", describeDamage().strip());
+            }
+        }
+    }
+
+    /** Returns sentences that begin with a space, or an empty string. Thread-safe. */
+    String describeDamage() {
+        Map<Long, Long> ranges = storedDamage;
+        return ranges.isEmpty()
+                ? ""
+                : " The source's journal is corrupt in " + CountFormat.format(ranges.size(), "range") + " of "
+                        + ranges.entrySet().stream().mapToLong(each -> each.getValue() - each.getKey()).sum()
+                        + " bytes in total, so the copy lacks those records too. If the promoted broker does not start,"
+                        + " run 'sluicemq journal repair'.";
+    }
+
+    /** Says why a copy that was complete cannot be promoted now. Thread-safe. */
+    Optional<String> defect() {
+        return files.defect().map(file -> "the copy is incomplete, because it has deleted obsolete files to catch up"
+                + " or is damaged: " + file + ". It can be promoted again when it has caught up. If the source is lost,"
+                + " stop the standby, and run 'sluicemq promote --yes --allow-corrupt' and then 'sluicemq journal repair'");
+    }
+
+    /** Like {@link #copy}, but also null while that has a {@link #defect}. Thread-safe. */
+    @Nullable
+    Copy promotableCopy() {
+        return files.defect().isPresent() ? null : copy;
+    }
+
     private static int checksum(byte[] bytes, int length) {
         CRC32C crc = new CRC32C();
         crc.update(bytes, 0, length);
@@ -111,8 +176,12 @@ final class StandbyDirectory {
         return copy;
     }
 
-    /** Advances the copy to a snapshot. After a failure the copy is unchanged, and the next call resumes. */
-    void install(Copy next, SnapshotSource source) throws IOException {
+    /**
+     * Advances the copy to a snapshot. After a failure the next call resumes.
+     *
+     * @return false if it has stopped because the copy has just become incomplete, which the source must learn
+     */
+    boolean install(Copy next, SnapshotSource source) throws IOException {
         SiteSnapshot wanted = next.snapshot;
         Copy previous = copy;
         if (previous != null) {
@@ -123,7 +192,15 @@ final class StandbyDirectory {
         if (run != wanted.history().currentRun()) {
             switchRun(wanted.history());
         }
-        files.fetch(wanted.journal(), source);
+        try {
+            if (!files.fetch(wanted.journal(), source, RESERVED_BYTES + wanted.documents().length)) {
+                return false;
+            }
+        } catch (DiskFullException e) {
+            FormerSite.deleteReplicated(data); // the source has all of it, and the next call needs the space
+            throw e;
+        }
+        storeDamage();
         byte[] encoded = wanted.encode();
         ByteBuffer state = ByteBuffer.allocate(Long.BYTES + encoded.length + Integer.BYTES);
         state.putLong(next.requestedMillis).put(encoded).putInt(checksum(state.array(), state.position()));
@@ -138,6 +215,7 @@ final class StandbyDirectory {
         if (previous == null) {
             FormerSite.deleteReplicated(data);
         }
+        return true;
     }
 
     private void requireContinuation(SiteSnapshot own, SiteSnapshot wanted) throws IOException {
@@ -202,19 +280,25 @@ final class StandbyDirectory {
         return files.files();
     }
 
+    /** Reads a file of the copy. If it is corrupt, the copy has a {@link #defect} until the source has replaced it. */
     void verify(int index) throws IOException {
         try {
             files.verify(index);
         } catch (CorruptJournalException e) {
-            throw new StandbyRefusedException("the copy is corrupt: " + journal.resolve(e.file()) + " at offset "
-                    + e.offset() + "; nothing was changed. Move " + root + " away to start a new copy. If the source"
-                    + " is lost, run 'sluicemq promote --allow-corrupt' and then 'sluicemq journal repair'");
+            LOG.debug("The copy has a defect", e);
         }
     }
 
     void verifyAll() throws IOException {
-        for (int i = 0; i < files(); i++) {
+        for (int i = 0; i < files() && files.defect().isEmpty(); i++) {
             verify(i);
+        }
+        requireNoDefect();
+    }
+
+    void requireNoDefect() throws IOException {
+        if (defect().orElse(null) instanceof String reason) {
+            throw new StandbyRefusedException(reason);
         }
     }
 

@@ -13,6 +13,7 @@ import io.sluicemq.server.StandbySettings;
 import java.io.IOException;
 import java.io.PrintWriter;
 import java.time.Instant;
+import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
 import java.util.concurrent.TimeUnit;
@@ -107,9 +108,14 @@ public final class StandbyProcess implements AutoCloseable {
     }
 
     private ApiResponse metrics() {
-        return StandbyEndpoints.metrics("# TYPE " + StandbyView.METRIC + " gauge\n" + StandbyView.METRIC + " "
-                + standby.status().map(each -> String.valueOf(each.ageMillis() / 1e3)).orElse("+Inf")
-                + "\n");
+        Optional<StandbyReplicator.Status> status = standby.status();
+        return StandbyEndpoints.metrics(
+                gauge(StandbyView.METRIC, status.map(each -> String.valueOf(each.ageMillis() / 1e3)).orElse("+Inf"))
+                        + gauge(StandbyView.INCOMPLETE_METRIC, status.isEmpty() ? "1" : "0"));
+    }
+
+    private static String gauge(String name, String value) {
+        return "# TYPE " + name + " gauge\n" + name + " " + value + "\n";
     }
 
     private ApiResponse administer(HttpApi.Request request) {
@@ -142,19 +148,20 @@ public final class StandbyProcess implements AutoCloseable {
         boolean reached = round.getNow(false);
         ObjectNode json = ApiJson.object().set("problems", ApiJson.value(standby.problems()));
         json.set("differences", ApiJson.value(standby.differences()));
+        standby.defect().ifPresent(defect -> json.put("defect", defect));
         standby.status().ifPresent(status -> json.put("recovery_point", status.recoveryPointMillis())
                 .put("final", status.isFinal() && reached)
-                .put("description", reached ? status.description() : describeUnconfirmed(status)));
+                .put("description", reached ? status.description() + status.damage() : describeUnconfirmed(status)));
         return ApiResponse.of(json);
     }
 
     /** A fence can be lifted, so only the source can tell whether a final copy is still complete. */
     static String describeUnconfirmed(StandbyReplicator.Status status) {
-        return status.isFinal()
+        return (status.isFinal()
                 ? "The source was fenced and the copy was complete at "
                         + Instant.ofEpochMilli(status.recoveryPointMillis()) + ", but the source has not confirmed that"
                         + " it is still fenced. If the fence has been lifted, whatever it has confirmed since is lost."
-                : status.description();
+                : status.description()) + status.damage();
     }
 
     /** Starts the only promotion, which may verify the copy for longer than any request can last, and reports on it. */
@@ -179,7 +186,7 @@ public final class StandbyProcess implements AutoCloseable {
             standby.promote(acceptLoss);
             StandbyReplicator.Status status = standby.status().orElseThrow();
             LogEvent.STANDBY_PROMOTED.log(LOG, "Promoted this standby. {}",
-                    acceptLoss ? describeUnconfirmed(status) : status.description());
+                    acceptLoss ? describeUnconfirmed(status) : status.description() + status.damage());
             promoted.complete(null);
         } catch (IOException e) {
             LOG.debug("The promotion failed, which the standby reports as its failure", e);

@@ -35,7 +35,7 @@ public final class StandbyPromotion {
                 throw new DataDirectoryException(data + " is not the data directory of a standby");
             }
             try (DataDirectory locked = DataDirectory.open(data)) {
-                StandbyReplicator.Status status = StandbyReplicator.statusOf(locked);
+                StandbyReplicator.Status status = StandbyReplicator.statusOf(locked, allowCorrupt);
                 out.println("The standby is not running, so its copy does not advance.");
                 if (!proceeds(StandbyProcess.describeUnconfirmed(status), false, consent, out)) {
                     return consent == Consent.DRY_RUN ? 0 : 1;
@@ -84,7 +84,9 @@ public final class StandbyPromotion {
                 "This site's configuration differs from that of the source in "
                         + LogSanitizer.sanitize(each.asString())));
         if (!status.json().has("description")) {
-            throw new IOException("the first copy is not complete, so there is nothing to promote");
+            throw new IOException(status.json().has("defect")
+                    ? status.json().path("defect").asString()
+                    : "the first copy is not complete, so there is nothing to promote");
         }
         if (!proceeds(status.json().path("description").asString(), status.json().path("final").asBoolean(), consent,
                 out)) {

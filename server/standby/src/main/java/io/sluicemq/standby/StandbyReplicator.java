@@ -59,10 +59,11 @@ public final class StandbyReplicator implements AutoCloseable {
      * @param recoveryPointMillis by the source's clock; the copy has every change that was confirmed before
      * @param isFinal whether the source was fenced, so that a promotion loses nothing
      * @param description what a promotion loses
+     * @param damage further sentences about corrupt records that the copy shares with its source; usually empty
      */
-    public record Status(long recoveryPointMillis, long ageMillis, boolean isFinal, String description) {
-        static Status of(StandbyDirectory.Copy copy) {
-            return new Status(copy.snapshot().takenMillis(), copy.ageMillis(), copy.isFinal(), copy.describe());
+    public record Status(long recoveryPointMillis, long ageMillis, boolean isFinal, String description, String damage) {
+        static Status of(StandbyDirectory.Copy copy, StandbyDirectory directory) {
+            return new Status(copy.snapshot().takenMillis(), copy.ageMillis(), copy.isFinal(), copy.describe(), directory.describeDamage());
         }
     }
 
@@ -87,6 +88,7 @@ public final class StandbyReplicator implements AutoCloseable {
     private int sourceIndex;
     private int failedAttempts;
     private int verifiedFiles;
+    private boolean defectLogged;
     private long nextVerificationNanos = System.nanoTime() + VERIFY_INTERVAL_NANOS;
 
     private StandbyReplicator(DataDirectory data, StandbyDirectory directory, StandbyOptions options,
@@ -122,9 +124,14 @@ public final class StandbyReplicator implements AutoCloseable {
         options = next;
     }
 
-    /** Empty until the first copy is complete. */
+    /** Empty until the first copy is complete, and while the copy has a {@link #defect}. */
     public Optional<Status> status() {
-        return Optional.ofNullable(directory.copy()).map(Status::of);
+        return Optional.ofNullable(directory.promotableCopy()).map(copy -> Status.of(copy, directory));
+    }
+
+    /** Says why a copy that was complete cannot be promoted now. */
+    public Optional<String> defect() {
+        return directory.defect();
     }
 
     /** Returns why the copy does not advance; empty if the last round has succeeded. */
@@ -172,6 +179,7 @@ public final class StandbyReplicator implements AutoCloseable {
             }
             while (!stopping) {
                 round = nextRound.getAndSet(new CompletableFuture<>());
+                logDefect();
                 Duration pause = round();
                 round.complete(problems.isEmpty() && !stopping);
                 if (System.nanoTime() - nextVerificationNanos >= 0 && directory.files() > 0) {
@@ -193,6 +201,14 @@ public final class StandbyReplicator implements AutoCloseable {
         }
     }
 
+    private void logDefect() {
+        Optional<String> defect = directory.defect();
+        if (defect.isPresent() && !defectLogged) {
+            LogEvent.STANDBY_INCOMPLETE.log(LOG, "This standby cannot be promoted: {}", defect.get());
+        }
+        defectLogged = defect.isPresent();
+    }
+
     private static String describe(IOException e) {
         return e instanceof StandbyRefusedException
                 ? Objects.requireNonNull(e.getMessage())
@@ -207,8 +223,10 @@ public final class StandbyReplicator implements AutoCloseable {
             HostPort source = sources.get(sourceIndex % sources.size());
             boolean wasConnected = reader != null;
             try {
-                copyFrom(source);
-                if (!wasConnected) {
+                while (!copyFrom(source)) {
+                    logDefect();
+                }
+                if (!wasConnected || defectLogged) {
                     LogEvent.STANDBY_COPYING.log(LOG, "The copy is up to date with {}", source);
                 }
                 problems.clear();
@@ -217,8 +235,7 @@ public final class StandbyReplicator implements AutoCloseable {
             } catch (StandbyRefusedException e) {
                 throw e;
             } catch (CorruptJournalException e) {
-                problems.put(source.toString(), "the source's journal is corrupt: " + e.file() + " at offset "
-                        + e.offset() + "; the copy is unchanged");
+                problems.put(source.toString(), "the source's journal is corrupt: " + e.file() + " at offset " + e.offset());
                 pause = CORRUPTION_PAUSE;
             } catch (IOException e) {
                 problems.put(source.toString(), describe(e));
@@ -234,7 +251,8 @@ public final class StandbyReplicator implements AutoCloseable {
         return failedAttempts > 10 && pause.equals(RETRY_PAUSE) ? PAUSE : pause;
     }
 
-    private void copyFrom(HostPort source) throws IOException {
+    /** See {@link StandbyDirectory#install}. */
+    private boolean copyFrom(HostPort source) throws IOException {
         SiteSnapshot own = directory.copy() instanceof StandbyDirectory.Copy copy ? copy.snapshot() : null;
         if (reader == null) {
             network.configure(options.networkSettings(
@@ -254,12 +272,12 @@ public final class StandbyReplicator implements AutoCloseable {
         long requestedNanos = System.nanoTime();
         SiteSnapshot wanted =
                 SiteSnapshot.decode(reader.connection().call(NodeRequest.OPEN_SNAPSHOT,
-                        SiteSnapshot.Request.of(own).withDifferences(differences).encode()));
+                        SiteSnapshot.Request.of(directory.defect().isPresent() ? null : own).withDifferences(differences).encode()));
         if (wanted.documents().length == 0 && own != null) {
             wanted = wanted.withDocuments(own.documents());
         }
         var _ = configurationOf(wanted); // invalid documents must not become part of the copy
-        directory.install(new StandbyDirectory.Copy(wanted, requestedMillis, requestedNanos), new RemoteFiles(reader, wanted));
+        return directory.install(new StandbyDirectory.Copy(wanted, requestedMillis, requestedNanos), new RemoteFiles(reader, wanted));
     }
 
     private record RemoteFiles(SnapshotReader reader, SiteSnapshot snapshot) implements SnapshotSource {
@@ -307,14 +325,19 @@ public final class StandbyReplicator implements AutoCloseable {
 
     /** Throws what {@link #promote} would throw before it verifies the copy, and keeps the standby running. */
     public void requirePromotable(boolean acceptLoss) throws IOException {
+        directory.requireNoDefect();
         if (!directory.requireCopy().isFinal() && !acceptLoss) {
             throw new StandbyRefusedException("the source is not fenced; add --yes to accept the loss");
         }
     }
 
     /** Returns the state of the copy in a locked directory. */
-    public static Status statusOf(DataDirectory data) throws IOException {
-        return Status.of(new StandbyDirectory(data.path()).requireCopy());
+    public static Status statusOf(DataDirectory data, boolean allowCorrupt) throws IOException {
+        StandbyDirectory directory = new StandbyDirectory(data.path());
+        if (!allowCorrupt) {
+            directory.requireNoDefect();
+        }
+        return Status.of(directory.requireCopy(), directory);
     }
 
     /** Promotes the copy in a locked directory, whatever its age. */

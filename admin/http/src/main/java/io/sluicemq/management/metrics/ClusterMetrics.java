@@ -52,6 +52,9 @@ final class ClusterMetrics {
             "Age of the oldest standby's copy; infinite until one has reported, and absent without a standby.",
             (data, points) -> data.server().standby().ifPresent(view -> points.add(view.recoveryPointAgeMillis()
                     .stream().mapToDouble(age -> age / 1e3).findAny().orElse(Double.POSITIVE_INFINITY)))),
+            gauge(StandbyView.INCOMPLETE_METRIC,
+                    "1 while a standby has no complete copy and cannot be promoted; absent without a standby.",
+                    (data, points) -> data.server().standby().ifPresent(view -> points.add(view.incomplete() ? 1 : 0))),
             gauge("sluicemq_standby_configuration_differs",
                     "1 if a standby's configuration differs from that of this source; absent without a standby.",
                     (data, points) -> data.server().standby()

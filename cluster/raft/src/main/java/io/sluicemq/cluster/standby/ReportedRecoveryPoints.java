@@ -1,8 +1,10 @@
 package io.sluicemq.cluster.standby;
 
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.Map;
 import java.util.OptionalLong;
+import java.util.Set;
 import java.util.concurrent.TimeUnit;
 
 /**
@@ -23,6 +25,7 @@ final class ReportedRecoveryPoints {
     private record Point(long takenMillis, long nanos) {}
 
     private final Map<String, Point> points = new HashMap<>();
+    private final Set<String> incomplete = new HashSet<>();
 
     /** Records a copy of a snapshot that this process has opened at a {@link System#nanoTime}. */
     synchronized void report(String identity, long takenMillis, long openedNanos) {
@@ -42,9 +45,23 @@ final class ReportedRecoveryPoints {
         }
     }
 
-    /** Returns the age of the oldest copy, rounded up. It is empty until a standby has reported one. */
+    /** Records whether a standby lacks a copy that can be promoted, and returns true if it has just lost one. */
+    synchronized boolean setIncomplete(String identity, boolean isIncomplete) {
+        if (!isIncomplete) {
+            incomplete.remove(identity);
+            return false;
+        }
+        boolean known = points.containsKey(identity);
+        return (known || incomplete.size() < MAX_IDENTITIES) && incomplete.add(identity) && known;
+    }
+
+    synchronized boolean hasIncomplete() {
+        return !incomplete.isEmpty();
+    }
+
+    /** Returns the age of the oldest copy, rounded up. It is empty until a standby has reported one, and while one has none. */
     synchronized OptionalLong oldestAgeMillis(long nowNanos) {
-        return points.values().stream().mapToLong(each -> ageMillis(each, nowNanos)).max();
+        return hasIncomplete() ? OptionalLong.empty() : points.values().stream().mapToLong(each -> ageMillis(each, nowNanos)).max();
     }
 
     private static long ageMillis(Point point, long nowNanos) {
@@ -54,5 +71,6 @@ final class ReportedRecoveryPoints {
     /** Forgets the standbys that have been retired. One that only lags returns with its next report. */
     synchronized void forgetStale(long nowNanos) {
         points.values().removeIf(each -> ageMillis(each, nowNanos) > STALE_MILLIS);
+        incomplete.clear();
     }
 }

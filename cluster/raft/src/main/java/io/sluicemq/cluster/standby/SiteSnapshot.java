@@ -34,7 +34,7 @@ public record SiteSnapshot(long takenMillis, SiteHistory history, JournalManifes
     /**
      * The payload with which a standby opens a snapshot. It describes the copy that is durable there.
      *
-     * @param run 0 if there is no copy
+     * @param run 0 if there is no copy that can be promoted
      * @param differences the keys in which the standby's configuration differs from that of the copy, or an empty string
      */
     public record Request(long run, long end, long takenMillis, byte[] documentsDigest, String differences) {

@@ -280,8 +280,8 @@ public final class SourceSite {
     public Optional<StandbyView> view() {
         boolean superseded = serving instanceof Serving current && current.state().role() == SiteState.Role.SUPERSEDED;
         return serving != null && port instanceof StandbyPort open
-                ? Optional.of(new StandbyView(open.recoveryPointAgeMillis(), closed, superseded, copies.differences()))
-                : closed ? Optional.of(new StandbyView(OptionalLong.empty(), true, superseded, "")) : Optional.empty();
+                ? Optional.of(new StandbyView(open.recoveryPointAgeMillis(), open.hasIncompleteStandby(), closed, superseded, copies.differences()))
+                : closed ? Optional.of(new StandbyView(OptionalLong.empty(), false, true, superseded, "")) : Optional.empty();
     }
 
     /** A change after the fence would be missing from a copy that already counts as complete. */
@@ -450,6 +450,13 @@ public final class SourceSite {
         @Override
         public StandbyPort.Opened open(long copiedEnd) throws IOException {
             return SourceSite.this.open(copiedEnd);
+        }
+
+        @Override
+        public void requireLeading() throws IOException {
+            if (!(serving instanceof Serving current) || current.epoch != null && current.epoch.ended().isDone()) {
+                throw new IOException("this node does not lead");
+            }
         }
 
         @Override

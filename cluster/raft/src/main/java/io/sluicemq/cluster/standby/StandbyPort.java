@@ -1,8 +1,11 @@
 package io.sluicemq.cluster.standby;
 
+import io.sluicemq.base.LogEvent;
+import io.sluicemq.base.LogRateLimiter;
 import io.sluicemq.base.LogSanitizer;
 import io.sluicemq.cluster.net.NodeHandler;
 import io.sluicemq.cluster.net.NodeNetwork;
+import io.sluicemq.cluster.net.NodePayload;
 import io.sluicemq.cluster.net.NodeRequest;
 import io.sluicemq.cluster.net.SnapshotRead;
 import io.sluicemq.store.JournalSnapshot;
@@ -16,9 +19,11 @@ import java.util.OptionalLong;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
 import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
- * The port on which a broker serves the two requests of the catch-up copy and the comparison of sites. Its callers'
+ * The port on which a broker serves the requests of the catch-up copy and the comparison of sites. Its callers'
  * connections, requests, snapshots and bytes are limited, and no thread of the broker waits for them. Thread-safe.
  */
 public final class StandbyPort implements AutoCloseable {
@@ -27,6 +32,8 @@ public final class StandbyPort implements AutoCloseable {
     public static final String NAME = "standby source";
 
     public static final Duration TIMEOUT = Duration.ofSeconds(5);
+
+    private static final Logger LOG = LoggerFactory.getLogger(StandbyPort.class);
 
     private static final NodeNetwork.PortLimits LIMITS =
             new NodeNetwork.PortLimits(4, 768, Duration.ofSeconds(15), Duration.ofMillis(50));
@@ -41,6 +48,9 @@ public final class StandbyPort implements AutoCloseable {
         /** @throws IOException also if this node does not lead */
         Opened open(long copiedEnd) throws IOException;
 
+        /** Fails on a cluster node that has stopped leading, as it does once it knows that its files are corrupt. */
+        void requireLeading() throws IOException;
+
         /** Receives the state of the other site, and returns that of this one. Does not block. */
         SiteState compare(SiteState caller);
 
@@ -54,6 +64,7 @@ public final class StandbyPort implements AutoCloseable {
     private final AtomicLong nextOpenNanos = new AtomicLong(System.nanoTime());
     private final AtomicLong nextReadNanos = new AtomicLong(System.nanoTime());
     private final ReportedRecoveryPoints recoveryPoints = new ReportedRecoveryPoints();
+    private final LogRateLimiter incompleteLog = new LogRateLimiter(TimeUnit.MINUTES.toNanos(1));
     private volatile long bytesPerSecond;
 
     StandbyPort(StandbyOptions options, Source source) throws IOException {
@@ -77,6 +88,11 @@ public final class StandbyPort implements AutoCloseable {
     /** Returns the age of the oldest copy among the standbys that have reported to this process. */
     OptionalLong recoveryPointAgeMillis() {
         return recoveryPoints.oldestAgeMillis(System.nanoTime());
+    }
+
+    /** Returns whether a standby has reported that it cannot be promoted. */
+    boolean hasIncompleteStandby() {
+        return recoveryPoints.hasIncomplete();
     }
 
     /** Waits for the caller's turn, and postpones the next one by the cost. */
@@ -128,6 +144,13 @@ public final class StandbyPort implements AutoCloseable {
                 return SiteProbe.encode(source.compare(SiteProbe.decode(payload)));
             }
             paceBytes(0);
+            if (type == NodeRequest.VERIFY_SNAPSHOT && files instanceof JournalSnapshot open) {
+                long fileId = NodePayload.decode(payload).readLong();
+                paceBytes(open.verifiedBytes(fileId));
+                open.verify(fileId);
+                source.requireLeading();
+                return new byte[0];
+            }
             if (type != NodeRequest.READ_SNAPSHOT) {
                 throw new ProtocolException("the standby port serves only snapshots");
             }
@@ -156,6 +179,10 @@ public final class StandbyPort implements AutoCloseable {
             offered = SiteSnapshot.Request.of(opened.snapshot());
             offeredNanos = openedNanos;
             files = opened.files();
+            if (recoveryPoints.setIncomplete(identity, request.run() == 0)) {
+                LogEvent.STANDBY_INCOMPLETE.log(LOG, incompleteLog, System.nanoTime(),
+                        "The standby no longer has a complete copy, and cannot be promoted until it has caught up");
+            }
             if (opened.snapshot().continues(request)) {
                 recoveryPoints.reportByClock(identity, request.takenMillis(), opened.snapshot().takenMillis(),
                         openedNanos);

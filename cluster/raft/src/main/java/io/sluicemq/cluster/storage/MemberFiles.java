@@ -8,12 +8,16 @@ import io.sluicemq.store.disk.FileSystemDisk;
 import io.sluicemq.store.replica.Replica;
 import io.sluicemq.store.replica.ReplicaListener;
 import java.io.IOException;
+import java.nio.file.DirectoryStream;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.attribute.PosixFilePermissions;
+import java.util.ArrayList;
+import java.util.Collections;
 import java.util.List;
 import java.util.Map;
 import java.util.UUID;
+import java.util.stream.Stream;
 
 /** The layout of a member's data directory. */
 public record MemberFiles(Path data) {
@@ -113,6 +117,31 @@ public record MemberFiles(Path data) {
             }
         }
         return target;
+    }
+
+    /** Deletes at least this many bytes of the journals that were set aside, or nothing if they are smaller. */
+    public boolean deleteSetAsideJournalFiles(long bytes) throws IOException {
+        List<Path> candidates = new ArrayList<>();
+        try (DirectoryStream<Path> directories = Files.newDirectoryStream(data, "set-aside-*")) {
+            for (Path directory : directories) {
+                if (Files.isDirectory(directory.resolve("log"))) {
+                    try (Stream<Path> journal = Files.list(directory.resolve("log"))) {
+                        journal.filter(Files::isRegularFile).forEach(candidates::add);
+                    }
+                }
+            }
+        }
+        Collections.sort(candidates);
+        int count = 0;
+        for (long left = bytes; left > 0; left -= Files.size(candidates.get(count++))) {
+            if (count == candidates.size()) {
+                return false;
+            }
+        }
+        for (Path file : candidates.subList(0, count)) {
+            Files.delete(file);
+        }
+        return true;
     }
 
     private static void restrictToOwner(Path directory) throws IOException {

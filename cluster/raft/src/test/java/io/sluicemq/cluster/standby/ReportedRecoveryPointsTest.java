@@ -58,4 +58,17 @@ class ReportedRecoveryPointsTest {
         points.reportByClock("CN=standby", hour, hour, nanos(hour));
         assertThat(points.oldestAgeMillis(nanos(hour))).hasValue(hour);
     }
+
+    @Test
+    void shouldHaveNoAgeWhileAStandbyIsIncomplete() {
+        report("CN=standby", 1_000);
+        report("CN=other", 1_000);
+
+        assertThat(points.setIncomplete("CN=standby", true)).isTrue();
+        assertThat(points.setIncomplete("CN=other", false)).isFalse();
+        assertThat(points.oldestAgeMillis(nanos(2_000))).isEmpty();
+
+        points.setIncomplete("CN=standby", false);
+        assertThat(points.oldestAgeMillis(nanos(2_000))).hasValue(1_000);
+    }
 }

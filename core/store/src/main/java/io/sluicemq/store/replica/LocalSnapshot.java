@@ -9,6 +9,7 @@ import java.util.HashMap;
 import java.util.HashSet;
 import java.util.Map;
 import java.util.Set;
+import java.util.function.Consumer;
 
 /**
  * A stored marker and its files. They may receive later writes, which the recipient's replay repeats.
@@ -22,13 +23,15 @@ final class LocalSnapshot implements SnapshotSource {
 
     private final ReplicaDirectory directory;
     private final ReplicaMarker marker;
+    private final Consumer<String> verifier;
     /** The names on disk of the files that still exist, by ID. */
     private final Map<Long, String> names = new HashMap<>();
     private final Map<Long, DiskFile> files = new HashMap<>();
     private final Set<Long> visited = new HashSet<>();
     private long currentId = -1;
 
-    LocalSnapshot(ReplicaDirectory directory, ReplicaMarker marker) {
+    LocalSnapshot(ReplicaDirectory directory, ReplicaMarker marker, Consumer<String> verifier) {
+        this.verifier = verifier;
         this.directory = directory;
         this.marker = marker;
         marker.files().forEach(file -> names.put(file.id(), file.publishedName()));
@@ -81,6 +84,11 @@ final class LocalSnapshot implements SnapshotSource {
             throw new EOFException(file.name() + " is truncated");
         }
         return bytes;
+    }
+
+    @Override
+    public void verify(long fileId) {
+        marker.files().stream().filter(file -> file.id() == fileId).forEach(file -> verifier.accept(file.name()));
     }
 
     @Override

@@ -7,6 +7,7 @@ import io.sluicemq.store.JournalFiles;
 import io.sluicemq.store.JournalWorkerScheduler;
 import io.sluicemq.store.SnapshotSource;
 import io.sluicemq.store.disk.Disk;
+import io.sluicemq.store.disk.DiskFullException;
 import java.io.Closeable;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -26,6 +27,8 @@ import org.jspecify.annotations.Nullable;
  * One node's copy of the journal directory and the documents: the state machine of the consensus log. It outlives the
  * broker engines, which write through an {@link Epoch}.
  *
+ * <p>A catch-up on a small disk makes the replica {@linkplain #isComplete incomplete} until it has finished.
+ *
  * <p>Thread-safe. Do not interrupt its callers. Locks are taken in the order install, marker, directory.
  */
 public final class Replica implements AutoCloseable {
@@ -33,6 +36,8 @@ public final class Replica implements AutoCloseable {
     public static final int MAX_ENTRY_BYTES = MAX_DOCUMENT_BYTES + 1024;
 
     private static final long MARKER_INTERVAL_NANOS = TimeUnit.SECONDS.toNanos(1);
+
+    private static final String INCOMPLETE = "the journal is incomplete until this node has caught up";
 
     private final Disk meta;
     private final JournalWorkerScheduler workers;
@@ -97,7 +102,7 @@ public final class Replica implements AutoCloseable {
             }
         }
         files.syncDirectory();
-        new ReplicaMarker(LogPosition.NONE, EpochFence.NONE, states.size(), states, documents).write(meta);
+        new ReplicaMarker(LogPosition.NONE, EpochFence.NONE, states.size(), states, documents, true).write(meta);
     }
 
     /**
@@ -123,6 +128,7 @@ public final class Replica implements AutoCloseable {
         try {
             synchronized (directory) {
                 requireRunning();
+                requireComplete();
                 if (index <= applied.index()) {
                     return;
                 }
@@ -225,7 +231,7 @@ public final class Replica implements AutoCloseable {
                 if (applied.equals(marker())) {
                     return applied;
                 }
-                next = new ReplicaMarker(applied, fence, directory.nextFileId(), directory.states(), documents);
+                next = new ReplicaMarker(applied, fence, directory.nextFileId(), directory.states(), documents, true);
                 changes = directory.takeChanges();
             }
             try {
@@ -252,6 +258,8 @@ public final class Replica implements AutoCloseable {
         }
         if (stopCause.get() instanceof IOException cause) {
             next.end(cause.toString());
+        } else if (!isComplete()) {
+            next.end(INCOMPLETE);
         }
         next.begin();
         return next.begun;
@@ -267,23 +275,59 @@ public final class Replica implements AutoCloseable {
     /** Returns the current state for another node's {@link #install}. */
     public SnapshotSource openSnapshot() throws IOException {
         synchronized (markerLock) {
+            requireComplete();
             flush();
-            return directory.openSnapshot(marker);
+            return directory.openSnapshot(marker, this::verify);
         }
     }
 
     /**
+     * Returns false from the first deletion of an {@link #install} until one succeeds, also after a restart. Meanwhile the
+     * replica keeps its position, but applies no entry, begins no epoch and opens no snapshot.
+     */
+    public boolean isComplete() {
+        return marker.complete();
+    }
+
+    /** Measures the disk space that a copy may still take. */
+    public interface FreeSpace {
+        long bytes() throws IOException;
+    }
+
+    /** Returns by how many bytes an {@link #install} would increase the free space; negative if it reduces it. */
+    public long bytesFreedBy(SnapshotSource source) throws IOException {
+        ReplicaMarker wanted = markerOf(source);
+        synchronized (markerLock) {
+            return directory.bytesFreedBy(wanted);
+        }
+    }
+
+    private ReplicaMarker markerOf(SnapshotSource source) throws IOException {
+        ReplicaMarker wanted = ReplicaMarker.decode(source.marker(), meta.location());
+        if (wanted == null || !wanted.complete()) {
+            throw new IOException("the snapshot's marker does not match its checksum");
+        }
+        return wanted;
+    }
+
+    /** Like {@link #install(SnapshotSource, FreeSpace)}, with all free space of the disk. */
+    public LogPosition install(SnapshotSource source) throws IOException {
+        return install(source, directory.disk::usableBytes);
+    }
+
+    /**
      * Copies the missing data from a replica of the same cluster and switches to its state atomically, unless that is
-     * older. After a failure the replica is unchanged, and another call resumes. Does not close the source.
+     * older. After a failure another call resumes, also with another source. Does not close the source.
+     *
+     * <p>The replica is unchanged until the switch if both states fit. Otherwise it deletes files that the source no
+     * longer has, each when the space has run out, and is {@linkplain #isComplete incomplete} from then on.
      *
      * @return the position of the marker
+     * @throws DiskFullException if the source's state alone does not fit
      */
-    public LogPosition install(SnapshotSource source) throws IOException {
+    public LogPosition install(SnapshotSource source, FreeSpace space) throws IOException {
         synchronized (installLock) {
-            ReplicaMarker wanted = ReplicaMarker.decode(source.marker(), meta.location());
-            if (wanted == null) {
-                throw new IOException("the snapshot's marker does not match its checksum");
-            }
+            ReplicaMarker wanted = markerOf(source);
             SnapshotDownload current;
             synchronized (markerLock) {
                 synchronized (directory) {
@@ -295,7 +339,7 @@ public final class Replica implements AutoCloseable {
                 }
             }
             endEpoch("this node is catching up");
-            switchTo(wanted, current.fetch(wanted, source), current);
+            switchTo(wanted, current.fetch(wanted, source, space, file -> deleteObsolete(file, current)), current);
             listener.onDocumentsChanged();
             return wanted.position();
         }
@@ -316,6 +360,26 @@ public final class Replica implements AutoCloseable {
                 restore(wanted);
             }
             listener.onMarker(wanted.position());
+        }
+    }
+
+    /** The marker goes first, so that after a crash it lists no missing file. */
+    private void deleteObsolete(ReplicaFile file, SnapshotDownload source) throws IOException {
+        synchronized (markerLock) {
+            synchronized (directory) {
+                requireRunning();
+                source.requireActive();
+                ReplicaMarker remaining = marker.without(file.id);
+                try {
+                    remaining.write(meta);
+                    marker = remaining;
+                    directory.delete(file);
+                } catch (DiskFullException e) {
+                    throw e; // the stored marker has not been replaced
+                } catch (IOException e) {
+                    throw fail(e);
+                }
+            }
         }
     }
 
@@ -365,6 +429,12 @@ public final class Replica implements AutoCloseable {
     private void requireRunning() throws IOException {
         if (stopCause.get() instanceof IOException cause) {
             throw new IOException("the replica has stopped: " + cause.getMessage(), cause);
+        }
+    }
+
+    private void requireComplete() throws IOException {
+        if (!isComplete()) {
+            throw new IOException(INCOMPLETE);
         }
     }
 

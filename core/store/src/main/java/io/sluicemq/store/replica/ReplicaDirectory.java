@@ -7,6 +7,7 @@ import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.NoSuchFileException;
 import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -14,6 +15,7 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
 import java.util.TreeMap;
+import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -50,9 +52,7 @@ final class ReplicaDirectory {
 
     /** Replaces the table with the files of a stored marker and deletes all others. */
     synchronized void reset(List<ReplicaFile> current, long nextId) throws IOException {
-        for (LocalSnapshot snapshot : List.copyOf(snapshots)) {
-            snapshot.close();
-        }
+        closeSnapshots();
         files.clear();
         nextFileId = nextId;
         Set<String> kept = new HashSet<>();
@@ -68,6 +68,39 @@ final class ReplicaDirectory {
         }
     }
 
+    private void closeSnapshots() throws IOException {
+        for (LocalSnapshot snapshot : List.copyOf(snapshots)) {
+            snapshot.close();
+        }
+    }
+
+    /** Frees the space of a file that the stored marker no longer lists. */
+    synchronized void delete(ReplicaFile file) throws IOException {
+        closeSnapshots();
+        files.remove(file.name);
+        file.close();
+        disk.delete(file.storedName);
+    }
+
+    /** Compares the files on disk, including those of a download, with a marker. One with a hard link frees nothing. */
+    synchronized long bytesFreedBy(ReplicaMarker wanted) throws IOException {
+        Map<String, Long> sizes = new HashMap<>();
+        disk.list().forEach(entry -> sizes.put(entry.name(), entry.sizeBytes()));
+        Map<Long, String> names = new HashMap<>();
+        files.values().forEach(file -> names.put(file.id, file.storedName));
+        long bytes = 0;
+        for (ReplicaMarker.FileState file : wanted.files()) {
+            Long present = sizes.remove(names.getOrDefault(file.id(), file.pendingName()));
+            bytes -= Math.max(0, file.size() - (present == null ? 0 : present));
+        }
+        for (Map.Entry<String, Long> obsolete : sizes.entrySet()) {
+            if (JournalFiles.isJournalFile(obsolete.getKey()) && disk.isReusable(obsolete.getKey())) {
+                bytes += obsolete.getValue();
+            }
+        }
+        return bytes;
+    }
+
     private synchronized void store(ReplicaFile file, String storedName) throws IOException {
         if (!file.storedName.equals(storedName)) {
             disk.rename(file.storedName, storedName);
@@ -77,8 +110,8 @@ final class ReplicaDirectory {
     }
 
     /** The marker must be the latest one, and its changes must be published. */
-    synchronized LocalSnapshot openSnapshot(ReplicaMarker marker) {
-        snapshots.add(new LocalSnapshot(this, marker));
+    synchronized LocalSnapshot openSnapshot(ReplicaMarker marker, Consumer<String> verifier) {
+        snapshots.add(new LocalSnapshot(this, marker, verifier));
         return snapshots.getLast();
     }
 

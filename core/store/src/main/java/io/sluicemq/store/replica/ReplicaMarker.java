@@ -22,12 +22,18 @@ import org.jspecify.annotations.Nullable;
 /**
  * A replica's state at one log position; identical on all nodes. The files are synced up to that position and may
  * contain later writes, which replay repeats. The encoding is big-endian and ends with a CRC-32C.
+ *
+ * @param complete false if a catch-up has deleted files of this state. Such a marker is never sent to another node.
  */
 record ReplicaMarker(
-        LogPosition position, EpochFence fence, long nextFileId, List<FileState> files, Map<String, byte[]> documents) {
+        LogPosition position, EpochFence fence, long nextFileId, List<FileState> files, Map<String, byte[]> documents,
+        boolean complete) {
     private static final String NAME = "marker";
     private static final String TEMP_NAME = "marker.new";
     private static final int FORMAT = 1;
+
+    /** Has the same fields. Release 0.1.0 refuses it, and would otherwise take the remaining files for a journal. */
+    private static final int INCOMPLETE_FORMAT = 0x101;
 
     /**
      * One file.
@@ -48,10 +54,15 @@ record ReplicaMarker(
         }
     }
 
+    ReplicaMarker without(long fileId) {
+        return new ReplicaMarker(position, fence, nextFileId,
+                files.stream().filter(file -> file.id != fileId).toList(), documents, false);
+    }
+
     byte[] encode() throws IOException {
         ByteArrayOutputStream bytes = new ByteArrayOutputStream();
         DataOutputStream out = new DataOutputStream(bytes);
-        out.writeInt(FORMAT);
+        out.writeInt(complete ? FORMAT : INCOMPLETE_FORMAT);
         out.writeLong(position.term());
         out.writeLong(position.index());
         out.writeLong(fence.epoch());
@@ -85,7 +96,7 @@ record ReplicaMarker(
         }
         DataInputStream in = new DataInputStream(new ByteArrayInputStream(bytes));
         int format = in.readInt();
-        if (format != FORMAT) {
+        if (format != FORMAT && format != INCOMPLETE_FORMAT) {
             throw new UnsupportedJournalFormatException(
                     directory, "the replica marker has format " + format + "; upgrade this node");
         }
@@ -101,7 +112,7 @@ record ReplicaMarker(
         for (int i = in.readInt(); i > 0; i--) {
             documents.put(in.readUTF(), in.readNBytes(in.readInt()));
         }
-        return new ReplicaMarker(position, fence, nextFileId, files, ImmutableCopy.ofMap(documents));
+        return new ReplicaMarker(position, fence, nextFileId, files, ImmutableCopy.ofMap(documents), format == FORMAT);
     }
 
     private static int checksum(byte[] bytes, int length) {

@@ -3,6 +3,7 @@ package io.sluicemq.store.replica;
 import io.sluicemq.store.SnapshotSource;
 import io.sluicemq.store.disk.Disk;
 import io.sluicemq.store.disk.DiskFile;
+import io.sluicemq.store.disk.DiskFullException;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
@@ -16,7 +17,7 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Copies what a replica lacks from snapshots, resuming after failures. It only adds temporary files and committed bytes
- * after the immutable prefixes, so the replica's own marker stays valid throughout.
+ * after the immutable prefixes, so the replica's own marker stays valid throughout, unless the disk cannot hold both states.
  */
 final class SnapshotDownload {
     private final ReplicaDirectory directory;
@@ -36,17 +37,60 @@ final class SnapshotDownload {
         directory.files().forEach(file -> existing.put(file.id, file));
     }
 
+    /** Removes a file from the replica's marker and from the disk. */
+    interface Deleter {
+        void delete(ReplicaFile obsolete) throws IOException;
+    }
+
     /** Returns the marker's files, verified and synced. */
-    List<ReplicaFile> fetch(ReplicaMarker marker, SnapshotSource source) throws IOException {
+    List<ReplicaFile> fetch(ReplicaMarker marker, SnapshotSource source, Replica.FreeSpace space, Deleter deleter)
+            throws IOException {
         deleteExcept(marker.files());
         List<ReplicaFile> files = new ArrayList<>();
         for (ReplicaMarker.FileState wanted : marker.files()) {
             ReplicaFile local = existing.get(wanted.id());
             boolean current = local != null && local.state().equals(wanted) && wanted.written() == wanted.immutable();
+            if (!current) {
+                makeRoom(marker, missingBytes(wanted, local), space, deleter);
+            }
             files.add(current ? Objects.requireNonNull(local) : fetch(wanted, local, source));
         }
         disk.syncDirectory();
         return files;
+    }
+
+    /** Whether the unwritten rest of a file takes space depends on the file system, so it counts until it exists. */
+    private long missingBytes(ReplicaMarker.FileState wanted, @Nullable ReplicaFile local) throws IOException {
+        String name = local == null ? wanted.pendingName() : local.storedName;
+        if (!disk.exists(name)) {
+            return wanted.size();
+        }
+        try (DiskFile file = disk.openReadOnly(name)) {
+            long present = progress.getOrDefault(wanted.id(), local == null ? 0 : local.state().immutable());
+            return Math.max(wanted.size() - file.sizeBytes(), wanted.written() - present);
+        }
+    }
+
+    /** Deletes the oldest files that the marker lacks until the bytes fit, but none if the marker's files never will. */
+    private void makeRoom(ReplicaMarker marker, long bytes, Replica.FreeSpace space, Deleter deleter)
+            throws IOException {
+        if (bytes <= 0 || space.bytes() >= bytes) {
+            return;
+        }
+        long lacking = -space.bytes() - directory.bytesFreedBy(marker);
+        if (lacking > 0) {
+            throw new DiskFullException("no space left in " + disk.location() + ": the source's journal needs "
+                    + Math.ceilDiv(lacking, 1 << 20) + " MiB more", null);
+        }
+        Set<Long> wanted = new HashSet<>();
+        marker.files().forEach(file -> wanted.add(file.id()));
+        for (ReplicaFile file : directory.files()) {
+            if (!wanted.contains(file.id) && space.bytes() < bytes && disk.isReusable(file.storedName)) {
+                deleter.delete(file);
+                existing.remove(file.id);
+                progress.remove(file.id);
+            }
+        }
     }
 
     private ReplicaFile fetch(ReplicaMarker.FileState wanted, @Nullable ReplicaFile local, SnapshotSource source)
@@ -75,6 +119,7 @@ final class SnapshotDownload {
             progress.put(wanted.id(), wanted.immutable());
             return copy;
         } catch (CorruptReplicaException e) {
+            source.verify(wanted.id());
             throw new IOException("the copy of " + wanted.name() + " does not match its checksum", e);
         }
     }

@@ -300,6 +300,17 @@ class ReplicaTest {
         assertThat(joiner.files.content(names.getLast())).containsExactly(49);
     }
 
+    @Test
+    void shouldStopASourceWhoseFileDoesNotMatchItsChecksum() throws IOException {
+        writeFile(100);
+        damage(node.files, FILE, "flip");
+
+        assertThatThrownBy(() -> new Node().replica.install(node.replica.openSnapshot()))
+                .hasMessageContaining("checksum");
+
+        assertThat(node.failure).isInstanceOf(CorruptReplicaException.class);
+    }
+
     private interface ReadObserver {
         void onRead(long offset, byte[] bytes) throws IOException;
     }

@@ -48,6 +48,7 @@ public final class SimulatedDisk implements Disk {
     private long readBytes;
     private long failSyncAt = Long.MAX_VALUE;
     private long failWriteAt = Long.MAX_VALUE;
+    private long stepsUntilHalt = Long.MAX_VALUE;
     private boolean failReads;
     private boolean corruptNextRead;
     private volatile boolean replicated;
@@ -98,6 +99,17 @@ public final class SimulatedDisk implements Disk {
         failWriteAt = writes + n;
     }
 
+    /** Lets this many further changes and syncs succeed, and fails all later ones without effect until a crash. */
+    public synchronized void haltAfter(int steps) {
+        stepsUntilHalt = steps;
+    }
+
+    private void step() throws SimulatedFaultException {
+        if (stepsUntilHalt-- <= 0) {
+            throw new SimulatedFaultException("simulated halt");
+        }
+    }
+
     /** Enables or disables read failures. */
     public synchronized void failReads(boolean fail) {
         failReads = fail;
@@ -133,6 +145,7 @@ public final class SimulatedDisk implements Disk {
     /** Simulates a power cycle or, with {@link Loss#NONE}, the end of the process. Invalidates all open files. */
     public synchronized void crash(RandomGenerator random, Loss loss) {
         epoch++;
+        stepsUntilHalt = Long.MAX_VALUE;
         failSyncAt = Long.MAX_VALUE;
         failWriteAt = Long.MAX_VALUE;
         failReads = false;
@@ -216,6 +229,7 @@ public final class SimulatedDisk implements Disk {
 
     @Override
     public synchronized DiskFile create(String name) throws IOException {
+        step();
         if (files.containsKey(name)) {
             throw new FileAlreadyExistsException(name);
         }
@@ -241,6 +255,7 @@ public final class SimulatedDisk implements Disk {
 
     @Override
     public synchronized void delete(String name) throws IOException {
+        step();
         if (files.remove(name) == null) {
             throw new FileNotFoundException(name);
         }
@@ -249,6 +264,7 @@ public final class SimulatedDisk implements Disk {
 
     @Override
     public synchronized void rename(String from, String to) throws IOException {
+        step();
         Content content = files.remove(from);
         if (content == null) {
             throw new FileNotFoundException(from);
@@ -261,7 +277,8 @@ public final class SimulatedDisk implements Disk {
     }
 
     @Override
-    public synchronized void syncDirectory() {
+    public synchronized void syncDirectory() throws IOException {
+        step();
         pendingNames.forEach(Runnable::run);
         pendingNames.clear();
     }
@@ -311,6 +328,7 @@ public final class SimulatedDisk implements Disk {
         public void write(ByteBuffer source, long offset) throws IOException {
             synchronized (SimulatedDisk.this) {
                 check();
+                step();
                 if (++writes == failWriteAt) {
                     throw new SimulatedFaultException("simulated failure of a write");
                 }
@@ -374,6 +392,7 @@ public final class SimulatedDisk implements Disk {
         public void sync() throws IOException {
             synchronized (SimulatedDisk.this) {
                 check();
+                step();
                 boolean fails = ++syncs == failSyncAt;
                 for (int i = 0; i < content.pending.size(); i++) {
                     if (!fails || i % 2 == 1 && syncs % 2 == 1) {
