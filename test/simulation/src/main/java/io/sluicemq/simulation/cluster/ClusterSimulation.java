@@ -21,10 +21,15 @@ public final class ClusterSimulation {
     private static final int MAX_HEALING_STEPS = 100_000;
     private static final int STEPS_PER_AUDIT = 50;
 
-    /** The work that one or more runs have done. */
-    public record Totals(long epochs, long entries, long confirmed) {
+    /**
+     * The work that one or more runs have done.
+     *
+     * @param incompleteCopies the catch-ups that have been interrupted after they had deleted a file
+     */
+    public record Totals(long epochs, long entries, long confirmed, long incompleteCopies) {
         Totals plus(Totals other) {
-            return new Totals(epochs + other.epochs, entries + other.entries, confirmed + other.confirmed);
+            return new Totals(epochs + other.epochs, entries + other.entries, confirmed + other.confirmed,
+                    incompleteCopies + other.incompleteCopies);
         }
     }
 
@@ -34,12 +39,16 @@ public final class ClusterSimulation {
     final PlantedFault fault;
     /** Whether the cluster starts from the journal of a single broker, which ends in recycled segments. */
     final boolean adoptsJournal;
+    /** Whether a member that catches up has only the space that its source takes. */
+    final boolean hasSmallDisks;
+
     /** The innermost running worker. */
     String worker = "";
 
     long nanos = TimeUnit.SECONDS.toNanos(1);
     long steps;
     int epochs;
+    int incompleteCopies;
 
     private final List<SimulatedMember> members = new ArrayList<>();
     private final int faultySteps;
@@ -51,6 +60,7 @@ public final class ClusterSimulation {
         this.faultySteps = faultySteps;
         this.fault = fault;
         this.adoptsJournal = seed % 3 == 0;
+        this.hasSmallDisks = seed % 2 != 0;
     }
 
     /** Throws an {@link AssertionError} whose root cause is the first violation. */
@@ -77,12 +87,13 @@ public final class ClusterSimulation {
         leader.engine.client.drain();
         runUntil(leader.engine.client::isIdle);
         long confirmed = history.verify();
+        runUntil(() -> members.stream().allMatch(member -> member.replica.isComplete()));
         compareReplicas();
         leader.engine.awaitEmptyAccounts(new LivenessPhase(() -> {
             long end = steps + STEPS_PER_AUDIT;
             runUntil(() -> steps >= end);
         }, () -> nanos));
-        return new Totals(epochs, log.committed.size(), confirmed);
+        return new Totals(epochs, log.committed.size(), confirmed, incompleteCopies);
     }
 
     /** True once in so many calls, until healing starts. */
@@ -120,12 +131,12 @@ public final class ClusterSimulation {
             return;
         }
         switch (random.nextInt(20)) {
-            case 0, 1 -> log.elect(random.nextInt(MEMBERS));
+            case 0, 1 -> elect();
             case 2, 3, 4 -> member.crash();
             case 5 -> crashAll();
             case 6, 7 -> member.failDisk();
             case 8, 9, 10, 11 -> member.partition();
-            default -> member.catchUpFrom(members.get(random.nextInt(MEMBERS)));
+            default -> member.catchUpFrom(anyMember());
         }
     }
 
@@ -133,7 +144,21 @@ public final class ClusterSimulation {
         for (SimulatedMember member : members) {
             member.crash();
         }
-        log.elect(random.nextInt(MEMBERS));
+        elect();
+    }
+
+    /** A member that is incomplete runs no consensus server. */
+    private void elect() {
+        int node = random.nextInt(MEMBERS);
+        for (int tried = 1; !members.get(node).replica.isComplete(); tried++) {
+            ClusterHistory.check(tried < MEMBERS, "no member has a complete journal", steps);
+            node = (node + 1) % MEMBERS;
+        }
+        log.elect(node);
+    }
+
+    SimulatedMember anyMember() {
+        return members.get(random.nextInt(MEMBERS));
     }
 
     private void compareReplicas() throws IOException {

@@ -32,7 +32,7 @@ public final class ClusterSimulationCampaign implements Callable<Integer> {
 
     @Override
     public Integer call() {
-        ClusterSimulation.Totals totals = new ClusterSimulation.Totals(0, 0, 0);
+        ClusterSimulation.Totals totals = new ClusterSimulation.Totals(0, 0, 0, 0);
         int failures = 0;
         for (int done = 1; done <= seeds; done++) {
             try {

@@ -3,6 +3,7 @@ package io.sluicemq.simulation.cluster;
 import io.sluicemq.store.CorruptJournalException;
 import io.sluicemq.store.SnapshotSource;
 import io.sluicemq.store.disk.Disk;
+import io.sluicemq.store.disk.DiskFullException;
 import io.sluicemq.store.replica.Epoch;
 import io.sluicemq.store.replica.LogPosition;
 import io.sluicemq.store.replica.Replica;
@@ -92,7 +93,12 @@ final class SimulatedMember {
         if (failed) {
             crash();
         }
-        if (simulation.steps >= partitionedUntil || id == log.leader) {
+        if (!replica.isComplete()) {
+            demote();
+            if (simulation.steps >= partitionedUntil && random.nextInt(10) == 0) {
+                catchUpFrom(simulation.anyMember());
+            }
+        } else if (simulation.steps >= partitionedUntil || id == log.leader) {
             apply(random.nextInt(6));
             updateRole();
         }
@@ -103,6 +109,9 @@ final class SimulatedMember {
     }
 
     void apply(int count) throws IOException {
+        if (!replica.isComplete()) {
+            return;
+        }
         long first = replica.applied().index() + 1;
         for (long index = first; index < Math.min(first + count, log.committed.size()) && !failed; index++) {
             SimulatedConsensus.Entry entry = log.committed.get((int) index);
@@ -159,10 +168,12 @@ final class SimulatedMember {
 
     /** Copies from a member that keeps applying entries, over a connection that may fail. */
     void catchUpFrom(SimulatedMember source) throws IOException {
-        if (source == this || id == log.leader) {
+        if (source == this || id == log.leader || !source.replica.isComplete()) {
             return;
         }
+        boolean wasComplete = replica.isComplete();
         try (SnapshotSource snapshot = source.replica.openSnapshot()) {
+            long capacity = simulation.hasSmallDisks ? source.files.usedBytes() : Long.MAX_VALUE;
             replica.install(new SnapshotSource() {
                 @Override
                 public byte[] marker() throws IOException {
@@ -181,7 +192,12 @@ final class SimulatedMember {
 
                 @Override
                 public void close() {}
-            });
+            }, () -> capacity - files.usedBytes());
+        } catch (DiskFullException e) {
+            // Later writes can make this member's files longer than the source's. The final phase requires that it fits.
+            ClusterHistory.check(simulation.hasSmallDisks, "a large disk is full", e);
+        } finally {
+            simulation.incompleteCopies += wasComplete && !replica.isComplete() ? 1 : 0;
         }
     }
 
