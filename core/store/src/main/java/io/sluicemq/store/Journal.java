@@ -84,6 +84,7 @@ public final class Journal {
     private volatile long durable;
     /** See {@link #limitAppends}. */
     private volatile long appendLimit = Long.MAX_VALUE;
+    private volatile boolean savingWhileFull;
     private volatile boolean housekeeperAwaitsSync;
     private volatile @Nullable Consumer<IOException> readFailureListener;
     private @Nullable JournalCompactor compactor;
@@ -415,6 +416,32 @@ public final class Journal {
         backgroundReader.execute(task);
     }
 
+    /**
+     * Finds the position at which each record was first written, before compaction copied it. A record that cannot be read
+     * counts as an original. The receiver runs on a background thread, unless the journal is closed first.
+     */
+    public void readOrigins(long[] positions, Consumer<long[]> receiver) {
+        backgroundReader.execute(() -> receiver.accept(Arrays.stream(positions).map(this::originOf).toArray()));
+    }
+
+    private long originOf(long position) {
+        JournalSegment segment = segments.find(position);
+        if (segment == null || position >= synced()) { // nothing refers to a copy before its sync
+            return position;
+        }
+        segment.beginRead();
+        try (var reader = segment.deleted
+                ? null
+                : new LiveRecordReader(disk.openReadOnly(segment.fileName()), segment, journalId)) {
+            return reader == null ? position : reader.origin(position);
+        } catch (IOException e) {
+            onReadFailed(e);
+            return position;
+        } finally {
+            segment.endRead();
+        }
+    }
+
     /** Tells the {@linkplain #setReadFailureListener listener} of a corrupt record that the caller has found. */
     public void reportCorrupt(long position) {
         backgroundReader.execute(() -> onReadFailed(corruptionAt(position, "invalid record")));
@@ -572,10 +599,24 @@ public final class Journal {
         return writer.syncBytes();
     }
 
+    /**
+     * Lets messages use the allocated segments although the journal is full, except for the space that they always leave
+     * for acknowledgements. This is for a broker that will serve no further client, and saves its transient messages.
+     */
+    public void saveWhileFull() {
+        savingWhileFull = true;
+        signalCapacity();
+    }
+
+    /** See {@link #saveWhileFull}. */
+    public boolean isSavingWhileFull() {
+        return savingWhileFull;
+    }
+
     long claim(int bytes, RecordReservation claim, ClaimPriority priority) {
         JournalState.Kind kind = state.get().kind();
         boolean reserved = priority != ClaimPriority.NORMAL;
-        if (kind != JournalState.Kind.OPEN && !(reserved && kind == JournalState.Kind.FULL)) {
+        if (kind != JournalState.Kind.OPEN && !((reserved || savingWhileFull) && kind == JournalState.Kind.FULL)) {
             return JournalClient.NO_CAPACITY;
         }
         if (!reserved && appendLimit != Long.MAX_VALUE && tail.claimedEnd() >= appendLimit) {

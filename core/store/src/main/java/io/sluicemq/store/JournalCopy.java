@@ -149,7 +149,8 @@ public final class JournalCopy {
         }
         Set<String> names = new HashSet<>(wanted.fileNames());
         long missing =
-                wanted.checkpointBytes() + wanted.segments().stream().mapToLong(JournalManifest.Segment::sizeBytes).sum();
+                wanted.checkpointBytes()
+                        + wanted.segments().stream().mapToLong(JournalManifest.Segment::sizeBytes).sum();
         List<String> obsolete = new ArrayList<>();
         for (Disk.Entry entry : disk.list()) {
             if (names.contains(entry.name())) {
@@ -369,7 +370,8 @@ public final class JournalCopy {
     private @Nullable Hole findHole(JournalManifest manifest, JournalManifest.Segment segment, DiskFile file, long from,
             Map<Long, Long> known) throws IOException {
         if (!known.containsKey(segment.start())
-                && !(SegmentHeader.readIfIntact(file, disk.location(), segment.fileName()) instanceof SegmentHeader header
+                && !(SegmentHeader.readIfIntact(file, disk.location(),
+                        segment.fileName()) instanceof SegmentHeader header
                         && header.journalId().equals(manifest.journalId()))) {
             return new Hole(segment.start(), segment.start() + SegmentHeader.BYTES);
         }
@@ -458,9 +460,17 @@ public final class JournalCopy {
         return JournalFiles.isSegment(file.name()) && SegmentHeader.startOf(file.name()) + file.sizeBytes() < position;
     }
 
+    /**
+     * The positions of a record, which are equal unless compaction has copied it.
+     *
+     * @param previous that of the record from which it was copied
+     * @param origin where it was first written
+     */
+    public record Positions(long current, long previous, long origin) {}
+
     /** Receives a record whose payload is valid during the call. */
     public interface RecordVisitor {
-        void visit(long position, int type, ByteBuffer payload) throws IOException;
+        void visit(Positions positions, int type, ByteBuffer payload) throws IOException;
     }
 
     /**
@@ -479,12 +489,15 @@ public final class JournalCopy {
                 SegmentHeader header = SegmentHeader.read(file, disk.location(), entry.name());
                 JournalSegment segment = new JournalSegment(header.start(), header.start() + entry.sizeBytes());
                 var scanner = new SegmentScanner(file, segment, SegmentHeader.maskOf(header.journalId()), 0);
+                var origins = new LiveRecordReader(file, segment, SegmentHeader.maskOf(header.journalId()));
                 while (scanner.next() == SegmentScanner.ScanResult.RECORD) {
+                    long at = scanner.position();
                     if (scanner.type() == JournalRecordFormat.MOVED) {
                         RelocatedRecord moved = RelocatedRecord.decode(scanner.payload());
-                        visitor.visit(scanner.position(), moved.type(), moved.payload());
+                        visitor.visit(new Positions(at, moved.from(), origins.origin(at)), moved.type(),
+                                moved.payload());
                     } else {
-                        visitor.visit(scanner.position(), scanner.type(), scanner.payload());
+                        visitor.visit(new Positions(at, at, at), scanner.type(), scanner.payload());
                     }
                 }
                 complete &= segment.start <= expected;

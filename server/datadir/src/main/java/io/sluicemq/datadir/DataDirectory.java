@@ -39,6 +39,7 @@ import org.slf4j.LoggerFactory;
  * sluicemq.journal  empty; shows that a journal was created, so that a lost one is not mistaken for a new one
  * cluster/          a cluster member's identity and Raft log
  * sluicemq.site     the role, the incarnation and the runs of a broker that has a standby
+ * sluicemq.reserve  the {@link FenceReserve} of a single broker that has a standby
  * standby/          a standby's copy of another site; the directory has that role while standby/log exists
  * former-site-N/    the data that the directory had before it became a standby's
  * quarantine/       segments in which the broker found corruption

@@ -10,6 +10,7 @@ import io.sluicemq.cluster.standby.SiteSnapshot;
 import io.sluicemq.cluster.standby.SiteState;
 import io.sluicemq.cluster.standby.SourceSite;
 import io.sluicemq.datadir.DataDirectory;
+import io.sluicemq.datadir.FenceReserve;
 import io.sluicemq.metadata.config.SiteConfiguration;
 import io.sluicemq.metadata.config.StandbyConfig;
 import io.sluicemq.metadata.config.stored.StoredSettings;
@@ -23,7 +24,9 @@ import java.time.Duration;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.atomic.AtomicBoolean;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -35,6 +38,9 @@ final class SiteRuntime implements SourceSite.SiteDocuments {
 
     /** The time for one attempt of a fence to save transient messages. It is below the timeout of a request. */
     private static final Duration SAVE_LIMIT = Duration.ofSeconds(15);
+
+    /** Several times the size of the longest history. */
+    private static final long HISTORY_BYTES = 128 << 10;
 
     private final BrokerRuntime runtime;
     private final @Nullable StandbyConfig config;
@@ -95,13 +101,21 @@ final class SiteRuntime implements SourceSite.SiteDocuments {
 
     /** Returns whether the new engine may serve clients. */
     boolean attach(EngineRuntime engine, @Nullable Epoch epoch) {
-        boolean serves = source.attach(new AttachedEngine(runtime, engine), epoch,
+        reserve().ifPresent(FenceReserve::allocate);
+        boolean serves = source.attach(new AttachedEngine(runtime, engine, reserve(), new AtomicBoolean()), epoch,
                 runtime.data().isTemporary() ? SiteHistory.EMPTY : storedHistory());
         if (!serves) {
             engine.engine().beginStop();
             engine.drainLinks();
         }
         return serves;
+    }
+
+    /** A cluster member needs none, because it stops leading long before its disk is full. */
+    private Optional<FenceReserve> reserve() {
+        return hasStandby() && runtime.node().isEmpty()
+                ? Optional.of(new FenceReserve(runtime.data().path()))
+                : Optional.empty();
     }
 
     private SiteHistory storedHistory() {
@@ -143,7 +157,15 @@ final class SiteRuntime implements SourceSite.SiteDocuments {
 
     @Override
     public void store(SiteHistory history) {
-        runtime.documents().put(DataDirectory.SITE_FILE, history.text());
+        try {
+            runtime.documents().put(DataDirectory.SITE_FILE, history.text());
+        } catch (IllegalStateException e) {
+            if (runtime.data().path().toFile().getUsableSpace() >= HISTORY_BYTES
+                    || !reserve().map(each -> each.release(HISTORY_BYTES)).orElse(false)) {
+                throw e;
+            }
+            runtime.documents().put(DataDirectory.SITE_FILE, history.text());
+        }
     }
 
     @Override
@@ -185,7 +207,9 @@ final class SiteRuntime implements SourceSite.SiteDocuments {
                         : runtime.documents().read(name);
     }
 
-    private record AttachedEngine(BrokerRuntime runtime, EngineRuntime engine) implements SourceSite.Engine {
+    /** @param needsCheckpoint whether any attempt of a fence has found transient messages, which the next does not count */
+    private record AttachedEngine(BrokerRuntime runtime, EngineRuntime engine, Optional<FenceReserve> reserve,
+            AtomicBoolean needsCheckpoint) implements SourceSite.Engine {
         @Override
         public Journal journal() {
             return engine.journal();
@@ -219,10 +243,23 @@ final class SiteRuntime implements SourceSite.SiteDocuments {
 
         @Override
         public long saveTransientMessages() {
+            reserve.ifPresent(each -> each.release(FenceReserve.BYTES));
+            reserve.ifPresent(_ -> journal().saveWhileFull());
+            if (engine.await(BrokerEngine::countTransientMessages, "counting transient messages") > 0) {
+                needsCheckpoint.set(true);
+            }
             long unsaved = engine.await(each -> each.saveTransientMessages(SAVE_LIMIT), "saving transient messages");
             engine.await(BrokerEngine::finalCheckpoint, "writing a checkpoint");
-            // A standby does not copy a checkpoint again that has the position of its own.
-            engine.await(BrokerEngine::checkpointAtNewPosition, "writing a checkpoint");
+            try {
+                // A standby does not copy a checkpoint again that has the position of its own.
+                engine.await(BrokerEngine::checkpointAtNewPosition, "writing a checkpoint");
+            } catch (IllegalStateException e) {
+                if (reserve.isEmpty() || needsCheckpoint.get()) {
+                    throw e;
+                }
+                // The disk has no space for a checkpoint, which only transient messages need.
+                engine.await(BrokerEngine::finalSync, "syncing the journal");
+            }
             return unsaved;
         }
 

@@ -21,8 +21,10 @@ import java.nio.file.FileSystemException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
@@ -196,7 +198,7 @@ record FormerSite(String name, long sharedRun, long fork, boolean replicated) {
     /**
      * Makes a locked directory that of a fenced single broker, which runs no links and serves no clients.
      *
-     * @return a position at or after which every message is stored that the other site has not received
+     * @return a position at or after which every message was first stored that the other site has not received
      */
     public static long prepareExport(Path directory) throws IOException {
         if (ClusterDirectory.isMember(directory)) {
@@ -217,17 +219,20 @@ record FormerSite(String name, long sharedRun, long fork, boolean replicated) {
                 SiteHistory.EMPTY.withState(SiteState.EXPORTING).text());
         long fork = read(directory).fork;
         // The messages of a transaction precede its commit. If commits may have been deleted, any of them can be late.
-        AtomicLong committedLate = new AtomicLong(fork);
-        AtomicLong transactional = new AtomicLong(fork);
-        boolean complete = JournalCopy.scan(new FileSystemDisk(directory.resolve(DataDirectory.JOURNAL_DIRECTORY)),
-                fork, (position, type, payload) -> {
-                    if (type == JournalRecordType.BODY) {
-                        transactional.accumulateAndGet(position, Math::min);
-                    } else if (type == JournalRecordType.COMMIT && position >= fork) {
-                        CommitRecord.readPublishes(
-                                payload, each -> committedLate.accumulateAndGet(each.position(), Math::min));
-                    }
-                });
-        return complete ? committedLate.get() : transactional.get();
+        Disk journal = new FileSystemDisk(directory.resolve(DataDirectory.JOURNAL_DIRECTORY));
+        Set<Long> committedLate = new HashSet<>();
+        boolean complete = JournalCopy.scan(journal, fork, (at, type, payload) -> {
+            if (type == JournalRecordType.COMMIT && at.current() >= fork) {
+                CommitRecord.readPublishes(payload, each -> committedLate.add(each.position()));
+            }
+        });
+        AtomicLong first = new AtomicLong(committedLate.stream().reduce(fork, Math::min));
+        JournalCopy.scan(journal, fork, (at, type, _) -> {
+            if (type == JournalRecordType.BODY
+                    && (!complete || committedLate.contains(at.current()) || committedLate.contains(at.previous()))) {
+                first.accumulateAndGet(at.origin(), Math::min);
+            }
+        });
+        return first.get();
     }
 }

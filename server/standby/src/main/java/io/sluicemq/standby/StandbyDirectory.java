@@ -20,6 +20,7 @@ import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
+import java.nio.file.StandardOpenOption;
 import java.nio.file.attribute.PosixFilePermissions;
 import java.time.Instant;
 import java.util.Arrays;
@@ -272,8 +273,15 @@ final class StandbyDirectory {
         run = history.currentRun();
     }
 
+    /** Overwrites the file, which needs no space on a full disk. An invalid run only discards the uncommitted data. */
     private void writeRun(long id) throws IOException {
-        DurableFiles.replace(root.resolve("run"), ByteBuffer.allocate(Long.BYTES).putLong(id).array());
+        Path file = root.resolve("run");
+        byte[] bytes = ByteBuffer.allocate(Long.BYTES).putLong(id).array();
+        if (Files.exists(file) && Files.size(file) == bytes.length) {
+            DurableFiles.sync(Files.write(file, bytes, StandardOpenOption.WRITE));
+        } else {
+            DurableFiles.replace(file, bytes);
+        }
     }
 
     int files() {

@@ -63,7 +63,8 @@ public final class StandbyReplicator implements AutoCloseable {
      */
     public record Status(long recoveryPointMillis, long ageMillis, boolean isFinal, String description, String damage) {
         static Status of(StandbyDirectory.Copy copy, StandbyDirectory directory) {
-            return new Status(copy.snapshot().takenMillis(), copy.ageMillis(), copy.isFinal(), copy.describe(), directory.describeDamage());
+            return new Status(copy.snapshot().takenMillis(), copy.ageMillis(), copy.isFinal(), copy.describe(),
+                    directory.describeDamage());
         }
     }
 
@@ -235,7 +236,8 @@ public final class StandbyReplicator implements AutoCloseable {
             } catch (StandbyRefusedException e) {
                 throw e;
             } catch (CorruptJournalException e) {
-                problems.put(source.toString(), "the source's journal is corrupt: " + e.file() + " at offset " + e.offset());
+                problems.put(source.toString(),
+                        "the source's journal is corrupt: " + e.file() + " at offset " + e.offset());
                 pause = CORRUPTION_PAUSE;
             } catch (IOException e) {
                 problems.put(source.toString(), describe(e));
@@ -272,12 +274,14 @@ public final class StandbyReplicator implements AutoCloseable {
         long requestedNanos = System.nanoTime();
         SiteSnapshot wanted =
                 SiteSnapshot.decode(reader.connection().call(NodeRequest.OPEN_SNAPSHOT,
-                        SiteSnapshot.Request.of(directory.defect().isPresent() ? null : own).withDifferences(differences).encode()));
+                        SiteSnapshot.Request.of(directory.defect().isPresent() ? null : own)
+                                .withDifferences(differences).encode()));
         if (wanted.documents().length == 0 && own != null) {
             wanted = wanted.withDocuments(own.documents());
         }
         var _ = configurationOf(wanted); // invalid documents must not become part of the copy
-        return directory.install(new StandbyDirectory.Copy(wanted, requestedMillis, requestedNanos), new RemoteFiles(reader, wanted));
+        return directory.install(new StandbyDirectory.Copy(wanted, requestedMillis, requestedNanos),
+                new RemoteFiles(reader, wanted));
     }
 
     private record RemoteFiles(SnapshotReader reader, SiteSnapshot snapshot) implements SnapshotSource {

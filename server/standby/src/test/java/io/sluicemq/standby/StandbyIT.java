@@ -56,6 +56,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.params.provider.ValueSource;
 import tools.jackson.databind.JsonNode;
 
 @RunsElections
@@ -308,6 +309,159 @@ class StandbyIT {
         try (InternalBroker b = serve("b")) {
             assertThat(publish(b, 0)).isEqualTo(50);
         }
+    }
+
+    @Test
+    @Tag("full")
+    void shouldCatchUpOnADiskThatCannotHoldBothCopies() throws Exception {
+        configurePair("");
+        try (SmallDisk disk = new SmallDisk(data("b"), 24); InternalBroker a = serve("a")) {
+            publish(a, 440);
+            copyOnce("b");
+            try (Connection connection = connect(a)) {
+                connection.createChannel().queuePurge("orders");
+            }
+            compact("a");
+            publish(a, 441);
+
+            copyOnce("b");
+
+            Path segment;
+            try (Stream<Path> files = Files.list(data("b").resolve("standby/log"))) {
+                segment = files.sorted().skip(5).findFirst().orElseThrow();
+            }
+            Files.delete(segment);
+            assertThat(promote("b", Consent.ACCEPT_LOSS)).isEqualTo(1);
+            disk.fill();
+            try (StandbyProcess b = standby("b")) {
+                await().until(() -> b.standby().problems().toString().contains("MiB more"));
+                assertThat(get("a", "/api/overview").at("/standby/missing").asBoolean()).isTrue();
+                assertThat(AdminSocketClient.request(data("b"), "GET", "/health/ready", null).status()).isEqualTo(503);
+                StringWriter refusal = new StringWriter();
+                assertThat(StandbyPromotion.run(data("b"), Consent.ACCEPT_LOSS, false, out, new PrintWriter(refusal)))
+                        .isEqualTo(1);
+                assertThat(refusal.toString()).contains("the copy is incomplete");
+
+                disk.clear();
+                awaitCopy(b);
+                assertThat(get("a", "/api/overview").at("/standby/missing").asBoolean()).isFalse();
+            }
+            assertThat(promote("b", Consent.ACCEPT_LOSS)).isZero();
+            editConfiguration("b", "1MiB}", "1MiB, disk-free-limit: 1MiB}");
+            try (InternalBroker b = serve("b")) {
+                assertThat(publish(b, 0)).isEqualTo(441);
+            }
+        }
+    }
+
+    @ParameterizedTest(name = "restarted on the full disk: {0}")
+    @ValueSource(booleans = {false, true})
+    @Tag("full")
+    void shouldSwitchAsPlannedFromADiskWithNoFreeByte(boolean restarted) throws Exception {
+        configurePair("");
+        editConfiguration("a", "1MiB}", "1MiB, disk-free-limit: 1MiB}");
+        try (SmallDisk disk = new SmallDisk(data("a"), 32); StandbyProcess b = standby("b")) {
+            if (restarted) {
+                try (InternalBroker a = serve("a")) {
+                    publish(a, 5);
+                }
+                disk.fill();
+            }
+            try (InternalBroker a = serve("a")) {
+                if (!restarted) {
+                    publish(a, 3);
+                    publish(a, 2, MessageProperties.BASIC);
+                }
+                awaitCopy(b);
+                disk.fill();
+
+                fence("a", true);
+
+                assertThat(promote("b", Consent.LOSSLESS)).isZero();
+            }
+        }
+        try (InternalBroker b = serve("b")) {
+            assertThat(publish(b, 0)).isEqualTo(5);
+        }
+    }
+
+    @Test
+    @Tag("full")
+    void shouldCopyEverythingButAMessageThatIsCorruptAtTheSource() throws Exception {
+        configurePair("");
+        try (InternalBroker a = serve("a")) {
+            publish(a, 50);
+            try (FileChannel file =
+                    FileChannel.open(data("a").resolve("log/0000000000000000.log"), StandardOpenOption.WRITE)) {
+                file.write(ByteBuffer.wrap(new byte[] {'y'}), 50_000);
+            }
+            try (StandbyProcess b = standby("b")) {
+                awaitCopy(b);
+                assertThat(b.standby().status().orElseThrow().damage()).contains("corrupt in 1 range");
+                assertThat(data("a").resolve("quarantine/0000000000000000.log")).exists();
+                await().until(() -> {
+                    try (Stream<Path> files = Files.list(data("b").resolve("standby/log"))) {
+                        return files.anyMatch(file -> file.getFileName().toString().startsWith("checkpoint"));
+                    }
+                });
+                awaitCopy(b);
+            }
+        }
+        assertThat(promote("b", Consent.ACCEPT_LOSS)).isZero();
+        try (InternalBroker b = serve("b"); Connection connection = connect(b)) {
+            Channel channel = connection.createChannel();
+            int received = 0;
+            while (channel.basicGet("orders", true) != null) {
+                received++;
+            }
+            assertThat(received).isEqualTo(49);
+        }
+    }
+
+    @Test
+    @Tag("full")
+    void shouldNotExportTheMessagesThatCompactionHasMovedSinceTheRecoveryPoint() throws Exception {
+        configurePair("");
+        try (InternalBroker a = serve("a"); Connection connection = connect(a)) {
+            Channel channel = connection.createChannel();
+            channel.queueDeclare("kept", true, false, false, null);
+            channel.confirmSelect();
+            for (int i = 0; i < 2000; i++) {
+                channel.basicPublish("", "kept", MessageProperties.PERSISTENT_BASIC, new byte[100]);
+            }
+            channel.waitForConfirmsOrDie(TestDeadline.MILLIS);
+            publish(a, 40);
+            copyOnce("b");
+            channel.queuePurge("orders");
+            compact("a");
+            assertThat(data("a").resolve("log/0000000000000000.log")).doesNotExist();
+            for (int i = 0; i < 10; i++) {
+                channel.basicPublish("", "kept", MessageProperties.PERSISTENT_BASIC, new byte[100]);
+            }
+            channel.waitForConfirmsOrDie(TestDeadline.MILLIS);
+            publish(a, 40);
+            channel.queuePurge("orders");
+            compact("a"); // this moves the new messages too
+        }
+        assertThat(promote("b", Consent.ACCEPT_LOSS)).isZero();
+        try (InternalBroker _ = serve("b")) {
+            copyOnce("a");
+        }
+
+        assertThat(UnreplicatedExport.run(data("a").resolve("former-site-1"), data("export"), out, out)).isZero();
+
+        assertThat(Files.readAllLines(data("export").resolve("1-kept.jsonl")))
+                .filteredOn(line -> !line.startsWith("{\"body\"")).hasSize(10);
+    }
+
+    /** Repeats the request until the oldest segment has been deleted. */
+    private void compact(String site) throws Exception {
+        Path oldest;
+        try (Stream<Path> files = Files.list(data(site).resolve("log"))) {
+            oldest = files.sorted().findFirst().orElseThrow();
+        }
+        await().until(() -> AdminSocketClient.request(data(site), "POST", "/api/journal/compaction", ApiJson.object())
+                .isSuccess() && Files.notExists(oldest));
     }
 
     @Test

@@ -61,7 +61,9 @@ final class ReportedRecoveryPoints {
 
     /** Returns the age of the oldest copy, rounded up. It is empty until a standby has reported one, and while one has none. */
     synchronized OptionalLong oldestAgeMillis(long nowNanos) {
-        return hasIncomplete() ? OptionalLong.empty() : points.values().stream().mapToLong(each -> ageMillis(each, nowNanos)).max();
+        return hasIncomplete()
+                ? OptionalLong.empty()
+                : points.values().stream().mapToLong(each -> ageMillis(each, nowNanos)).max();
     }
 
     private static long ageMillis(Point point, long nowNanos) {

@@ -280,8 +280,11 @@ public final class SourceSite {
     public Optional<StandbyView> view() {
         boolean superseded = serving instanceof Serving current && current.state().role() == SiteState.Role.SUPERSEDED;
         return serving != null && port instanceof StandbyPort open
-                ? Optional.of(new StandbyView(open.recoveryPointAgeMillis(), open.hasIncompleteStandby(), closed, superseded, copies.differences()))
-                : closed ? Optional.of(new StandbyView(OptionalLong.empty(), false, true, superseded, "")) : Optional.empty();
+                ? Optional.of(new StandbyView(open.recoveryPointAgeMillis(), open.hasIncompleteStandby(), closed,
+                        superseded, copies.differences()))
+                : closed
+                        ? Optional.of(new StandbyView(OptionalLong.empty(), false, true, superseded, ""))
+                        : Optional.empty();
     }
 
     /** A change after the fence would be missing from a copy that already counts as complete. */

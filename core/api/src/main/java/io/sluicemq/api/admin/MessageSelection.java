@@ -11,7 +11,7 @@ import java.util.function.Predicate;
  * @param selector a JMS selector; empty for all messages
  * @param ids values of {@link MessageView#id}; empty for all messages
  * @param condition a cheap test that never throws; called on the queue's event loop
- * @param fromPosition excludes the messages that are stored before this journal position; 0 for all messages
+ * @param fromPosition excludes the messages that were first stored before this journal position; 0 for all messages
  */
 public record MessageSelection(
         String selector, Set<String> ids, Set<MessageState> states, Predicate<Message> condition, long limit,

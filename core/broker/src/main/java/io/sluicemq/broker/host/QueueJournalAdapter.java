@@ -37,6 +37,7 @@ import java.nio.ByteBuffer;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
 import java.util.function.BooleanSupplier;
+import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -244,7 +245,7 @@ final class QueueJournalAdapter implements QueueJournal {
 
     private long pageOut(Message message, boolean retries) {
         onStored(false, 0, 0);
-        if (!queue.disk().mayPageOut()) {
+        if (!queue.disk().mayPageOut() && !storage.journal().store().isSavingWhileFull()) {
             return JOURNAL_FULL;
         }
         long position = message.holders() instanceof FanOutState shared
@@ -306,6 +307,12 @@ final class QueueJournalAdapter implements QueueJournal {
         } else {
             startRead(positions, count, bytes, false, batch);
         }
+    }
+
+    @Override
+    public void readOrigins(long[] positions, Consumer<long[]> receiver) {
+        storage.journal().store().readOrigins(positions,
+                origins -> storage.loop().execute(() -> receiver.accept(origins)));
     }
 
     @Override

@@ -20,7 +20,9 @@ import io.sluicemq.broker.routing.matching.SearchKey;
 import java.io.IOException;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.List;
+import java.util.Map;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
@@ -73,6 +75,10 @@ public final class MessageScan implements QueueJournal.MessageReadCallback {
     private final @Nullable QueueConsumer taker;
     private final ArrayDeque<Candidate> batch = new ArrayDeque<>();
     private final ArrayDeque<Candidate> reading = new ArrayDeque<>();
+
+    /** Where the records of the batch were first written, by their present positions. */
+    private final Map<Long, Long> origins = new HashMap<>();
+
     private final String after;
     private @Nullable Candidate last;
 
@@ -140,8 +146,12 @@ public final class MessageScan implements QueueJournal.MessageReadCallback {
             if (now == null && locator.load(candidate, this::onIndexLoaded)) {
                 return false;
             }
-            if (now != null && selection.states().contains(now.state())
-                    && (selection.fromPosition() == 0 || now.position() >= selection.fromPosition())) {
+            if (now != null && needsOrigin(now)) {
+                readOrigins();
+                return false;
+            }
+            if (now != null && selection.states().contains(now.state()) && (selection.fromPosition() == 0
+                    || origins.getOrDefault(now.position(), now.position()) >= selection.fromPosition())) {
                 Message message = now.message() != null ? now.message() : candidate.read;
                 if (message == null) {
                     read();
@@ -155,6 +165,24 @@ public final class MessageScan implements QueueJournal.MessageReadCallback {
             last = batch.remove();
         }
         return true;
+    }
+
+    /** Compaction gives an old message a late position. */
+    private boolean needsOrigin(Location now) {
+        return selection.fromPosition() > 0 && now.position() >= selection.fromPosition()
+                && !origins.containsKey(now.position());
+    }
+
+    private void readOrigins() {
+        origins.clear();
+        long[] positions = batch.stream().map(Candidate::locate).filter(each -> each != null && needsOrigin(each))
+                .mapToLong(each -> requireNonNull(each).position()).toArray();
+        queue.journal().readOrigins(positions, found -> {
+            for (int i = 0; i < positions.length; i++) {
+                origins.put(positions[i], found[i]);
+            }
+            queue.jobs().execute(this::run);
+        });
     }
 
     private void onIndexLoaded(boolean loaded) {

@@ -10,6 +10,7 @@ import io.sluicemq.broker.queue.index.PagedIndex;
 import java.io.IOException;
 import java.util.List;
 import java.util.function.BooleanSupplier;
+import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /** One queue's access to the journal. Called on the queue's loop. */
@@ -86,6 +87,9 @@ public interface QueueJournal {
 
     /** Like {@link #read}, for a caller that has already waited for the memory of unsent messages. */
     void readAdmitted(long[] positions, int count, long bytes, MessageReadCallback callback);
+
+    /** Finds the positions at which records were first written, and passes them to the receiver on the queue's loop. */
+    void readOrigins(long[] positions, Consumer<long[]> receiver);
 
     /**
      * Logs a failed read. If the record is corrupt, it also counts the message, which the caller must then remove.
