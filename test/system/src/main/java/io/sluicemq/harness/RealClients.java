@@ -4,6 +4,7 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 
 import com.rabbitmq.client.ConnectionFactory;
 import io.sluicemq.testkit.TestDeadline;
+import java.net.InetSocketAddress;
 import org.eclipse.paho.mqttv5.client.MqttClient;
 import org.eclipse.paho.mqttv5.client.MqttConnectionOptions;
 import org.eclipse.paho.mqttv5.client.persist.MemoryPersistence;
@@ -26,6 +27,12 @@ public final class RealClients {
         factory.setTopologyRecoveryEnabled(false);
         factory.setHandshakeTimeout(TestDeadline.MILLIS);
         return factory;
+    }
+
+    /** Makes a factory connect from a second loopback address, so that its consumers let no other client borrow. */
+    public static void useSecondAddress(ConnectionFactory factory) {
+        factory.setSocketConfigurator(
+                factory.getSocketConfigurator().andThen(socket -> socket.bind(new InetSocketAddress("127.0.0.2", 0))));
     }
 
     /** Connects Paho's MQTT 5 client with a clean start. The caller disconnects and closes it. */

@@ -9,6 +9,7 @@ import com.rabbitmq.client.ConnectionFactory;
 import io.sluicemq.harness.BrokerProcess;
 import io.sluicemq.harness.BrokerUnderTest;
 import io.sluicemq.harness.RawAmqp091Client;
+import io.sluicemq.harness.RealClients;
 import io.sluicemq.testkit.TestDeadline;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
@@ -20,6 +21,7 @@ import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.TimeUnit;
+import java.util.function.Consumer;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -40,16 +42,17 @@ class InputMemoryTest {
     }
 
     private Connection connect() throws Exception {
-        return connect(null);
+        return connect(_ -> {});
     }
 
-    private Connection connect(String name) throws Exception {
+    private Connection connect(Consumer<ConnectionFactory> settings) throws Exception {
         ConnectionFactory factory = new ConnectionFactory();
         factory.setHost("127.0.0.1");
         factory.setPort(broker.port());
         factory.setAutomaticRecoveryEnabled(false);
         factory.setClientProperties(Map.of("product", "test", "capabilities", Map.of("connection.blocked", true)));
-        Connection connection = factory.newConnection(name);
+        settings.accept(factory);
+        Connection connection = factory.newConnection();
         connections.add(connection::abort);
         return connection;
     }
@@ -100,8 +103,8 @@ class InputMemoryTest {
     @Test
     void shouldKeepOtherChannelsFlowingDuringAMemoryAlarm() throws Exception {
         broker = BrokerProcess.probed(128).temporaryData().config("limits: {message-memory: 16MiB}").start();
-        // A producer of the same application would borrow past the alarm.
-        Channel consuming = connect("hoarder").createChannel();
+        // A producer from the same address would borrow past the alarm.
+        Channel consuming = connect(RealClients::useSecondAddress).createChannel();
         consuming.queueDeclare("q", true, false, false, Map.of());
         broker.refusePaging();
         BlockingQueue<Integer> received = new LinkedBlockingQueue<>();

@@ -8,37 +8,42 @@ import org.jspecify.annotations.Nullable;
 /**
  * The loans of one producer for one queue. Thread-safe.
  *
- * <p>Nothing shows which producers of an application work for its consumers. Each is therefore measured against the
- * whole credit of the application, so that none can spend that of another. One that exceeds it is no worker.
+ * <p>Nothing shows which producers of a {@link WorkerGroup} work for its consumers. Each is therefore measured against the
+ * whole credit of the group, so that none can spend that of another. One that exceeds it is probably no worker. Credit only
+ * tells them apart: once the group has stalled, only space limits a borrower.
  */
 public final class Borrower {
 
     /** A message may grow by its headers, or follow one that its producer sent before the delivery. */
-    private static final int HELD_FACTOR = 2;
+    private static final int CREDIT_FACTOR = 2;
 
     /**
      * Identifies the sends of a borrower.
      *
+     * @param application the name that the client has chosen, which affects only the order of service
      * @param producer null if several producers of the connection may share the borrower
      */
-    public record Sender(Object connection, @Nullable Object producer, long queueId) {}
+    public record Sender(WorkerConnection connection, String application, @Nullable Object producer, long queueId) {}
 
     private record Offer(Loan loan, Pool pool) {}
 
     private final WorkerReserve reserve;
-    private final ApplicationCredit application;
+    private final GroupCredit group;
     private final Sender sender;
     private final Runnable onAvailable;
     private final Debt disk;
     private final Debt memory;
 
-    /** The part of the application's earned bytes that it has used, or that is no longer recent. */
+    /** The credit that it has used, or that is no longer recent. */
     private long spentBytes;
 
     /** The latest request if that was refused. */
     private @Nullable LoanRequest awaited;
 
-    /** Orders the waiting borrowers: higher if its first refusal since a loan was later, and 0 before that refusal. */
+    /**
+     * Orders the waiting borrowers: higher if its wait began later, and 0 before a refusal. A loan ends the wait only if its
+     * connection consumes, because a flood asks again at once. Otherwise the repayment of its whole debt does.
+     */
     private long rank;
 
     private boolean consumes;
@@ -51,20 +56,20 @@ public final class Borrower {
 
     private boolean closed;
 
-    Borrower(WorkerReserve reserve, ApplicationCredit application, Sender sender, Runnable onAvailable) {
+    Borrower(WorkerReserve reserve, GroupCredit group, Sender sender, Runnable onAvailable) {
         this.reserve = reserve;
-        this.application = application;
+        this.group = group;
         this.sender = sender;
         this.onAvailable = onAvailable;
-        this.disk = new Debt(reserve.of(Medium.DISK), application.holder());
-        this.memory = new Debt(reserve.of(Medium.MEMORY), application.holder());
+        this.disk = new Debt(reserve.of(Medium.DISK), group.holder());
+        this.memory = new Debt(reserve.of(Medium.MEMORY), group.holder());
     }
 
-    /** The likeliest workers come first. A producer that is none soon owes the most. */
+    /** The likeliest workers come first. A producer that is none soon waits, and owes the most. */
     static Comparator<Borrower> repaymentOrder(Medium medium) {
-        return Comparator.<Borrower, Boolean>comparing(each -> !each.consumes)
-                .thenComparing(each -> each.exceededCredit).thenComparing(each -> !each.application.isChosen(each))
-                .thenComparing(each -> !each.hasTurn() && !each.producerHasTurn())
+        return Comparator.<Borrower, Boolean>comparing(each -> !each.mayBeWorker())
+                .thenComparing(each -> !each.group.isChosen(each)).thenComparing(each -> each.exceededCredit)
+                .thenComparing(each -> each.isWaiting() && !each.hasTurn() && !each.producerHasTurn())
                 .thenComparingLong(each -> each.debt(medium).bytes());
     }
 
@@ -75,15 +80,15 @@ public final class Borrower {
         }
     }
 
-    /** Returns whether its application holds a delivery, or has recently removed a message. */
+    /** Returns whether its group holds a delivery, or has recently removed a message. */
     public boolean hasCredit() {
         synchronized (reserve) {
-            application.settle();
-            return creditBytes() + application.uncountedBytes() > 0;
+            group.settle();
+            return creditBytes() + group.uncountedBytes() > 0;
         }
     }
 
-    /** Records that its producer had a message to send while its application had no credit. */
+    /** Records that its producer had a message to send while its group had no credit. */
     public void markExceededCredit() {
         synchronized (reserve) {
             exceededCredit = true;
@@ -125,10 +130,10 @@ public final class Borrower {
     public void charge(long sizeBytes, Loan loan) {
         synchronized (reserve) {
             if (!closed) {
-                application.settle();
+                group.settle();
                 spentBytes += sizeBytes;
                 debt(loan.medium()).add(Pool.COMMON, loan.bytes());
-                application.addDebtor(this);
+                group.addDebtor(this);
             }
         }
     }
@@ -153,17 +158,17 @@ public final class Borrower {
     public void close() {
         synchronized (reserve) {
             if (!closed) {
-                application.settle();
+                group.settle();
                 closed = true;
                 abandonDebt();
-                reserve.remove(application, this);
+                reserve.remove(group, this);
             }
         }
     }
 
     void abandonDebt() {
         for (Medium medium : Medium.values()) {
-            debt(medium).moveTo(application.user().abandoned(medium));
+            debt(medium).moveTo(group.user().abandoned(medium));
         }
         exceededTurn = false;
         endTurn();
@@ -173,18 +178,19 @@ public final class Borrower {
         if (closed) {
             return null;
         }
-        application.onRequest();
+        group.onRequest();
+        exceededCredit |= isSending && request.sizeBytes() > Math.max(0, creditBytes() + group.uncountedBytes())
+                && request.options().stream().allMatch(loan -> loan.bytes() > 0);
         Offer offer = offer(request);
         if (offer == null) {
-            exceededCredit |= isSending && request.sizeBytes() > creditBytes() + application.uncountedBytes();
             if (hasTurn()) {
-                exceededTurn = request.sizeBytes() <= creditBytes();
+                exceededTurn = !awaitsStall(request);
                 endTurn();
             }
             if (isSending) {
                 request.options().forEach(loan -> debt(loan.medium()).recordDenial(loan.bytes()));
             }
-            rank = rank == 0 ? application.nextSequence() : rank;
+            rank = rank == 0 ? group.nextSequence() : rank;
             if (awaited == null) {
                 reserve.requestReview();
             }
@@ -202,17 +208,17 @@ public final class Borrower {
                 return new Offer(loan, Pool.COMMON);
             }
         }
-        if (request.sizeBytes() > 0 && (request.sizeBytes() > creditBytes()
-                || ((exceededCredit || request.needsStall()) && !application.hasStalled()))) {
+        if (awaitsStall(request)) {
             return null;
         }
         for (Loan loan : request.options()) {
-            if (debt(loan.medium()).fits(Pool.COMMON, loan.bytes(), exceededCredit && !consumes)) {
+            Debt debt = debt(loan.medium());
+            if (debt.fits(Pool.COMMON, loan.bytes(), consumes, mayBeWorker() ? 0 : debt.groupBytes(Pool.COMMON))) {
                 return new Offer(loan, Pool.COMMON);
             }
         }
         boolean isTurn = hasTurn() || (mayJoinTurn() && !exceededTurn && mayBeWorker()
-                && (consumes || application.hasStalled()));
+                && (consumes || group.hasStalled()));
         for (Loan loan : request.options()) {
             Debt debt = debt(loan.medium());
             boolean isOneJob = consumes || debt.fitsOneJob(loan.bytes());
@@ -220,36 +226,34 @@ public final class Borrower {
                 return new Offer(loan, Pool.EXCLUSIVE);
             }
             // It can owe for more than one job if its removals have repaid the loans of others.
-            if ((isOneJob || application.earnedBytes() > 0) && application.fitsSpare(this, loan)) {
+            if ((isOneJob || group.earnedBytes() > 0) && group.fitsSpare(this, loan)) {
                 return new Offer(loan, Pool.SPARE);
             }
         }
         return null;
     }
 
+    /** Whether nothing shows yet that a consumer needs this send. */
+    private boolean awaitsStall(LoanRequest request) {
+        return !group.hasStalled() && request.sizeBytes() > 0
+                && (exceededCredit || request.needsStall() || request.sizeBytes() > creditBytes());
+    }
+
     private Loan take(LoanRequest request, Offer offer) {
         spentBytes += request.sizeBytes();
         debt(offer.loan.medium()).add(offer.pool, offer.loan.bytes());
-        rank = 0;
-        application.addDebtor(this);
-        application.user().owners().addAll(request.owners());
+        rank = consumes ? 0 : rank;
+        group.addDebtor(this);
+        group.user().owners().addAll(request.owners());
         if (offer.pool == Pool.EXCLUSIVE && !hasTurn()) {
-            application.user().turn().add(this);
+            group.user().turn().add(this);
         }
         return offer.loan;
     }
 
     private long creditBytes() {
-        spentBytes = Math.max(spentBytes, application.earnedBytes() - reserve.recentBytes());
-        return HELD_FACTOR * application.heldBytes() + application.earnedBytes() - spentBytes;
-    }
-
-    /** A worker's send can exceed what it holds, if it sends only for some of its deliveries. */
-    void coverAwaited() {
-        if (awaited instanceof LoanRequest request) {
-            long missingBytes = request.sizeBytes() - creditBytes();
-            spentBytes -= Math.max(0, missingBytes);
-        }
+        spentBytes = Math.max(spentBytes, CREDIT_FACTOR * group.earnedBytes() - reserve.recentBytes());
+        return CREDIT_FACTOR * (group.heldBytes() + group.earnedBytes()) - spentBytes;
     }
 
     /** Ends its wait and returns its callback if the awaited request can succeed now. */
@@ -266,6 +270,14 @@ public final class Borrower {
         return awaited != null && offer(awaited) != null;
     }
 
+    String application() {
+        return sender.application;
+    }
+
+    boolean consumes() {
+        return consumes;
+    }
+
     boolean mayBeWorker() {
         return consumes || !exceededCredit;
     }
@@ -276,7 +288,7 @@ public final class Borrower {
 
     /** A client can ask for credit and send nothing, so the others come first until this one has borrowed. */
     void moveToBack() {
-        rank = -application.nextSequence();
+        rank = -group.nextSequence();
     }
 
     boolean isWaiting() {
@@ -286,11 +298,20 @@ public final class Borrower {
     /** Repays up to this amount, and returns the rest. */
     long repay(Medium medium, long bytes) {
         long rest = debt(medium).repay(bytes);
+        if (rest < bytes && !hasDebt()) {
+            rank = 0;
+        }
         if (!hasDebt()) {
             exceededTurn = false;
             endTurn();
         }
         return rest;
+    }
+
+    /** Like {@link #repay}, but only as far as its own connection has removed messages from blocked queues. */
+    long repayFromOwnRemovals(Medium medium, long bytes) {
+        long own = sender.connection.takeClaim(Math.min(bytes, debt(medium).bytes()), reserve.recentBytes());
+        return own == 0 ? bytes : bytes - own + repay(medium, own);
     }
 
     Debt debt(Medium medium) {
@@ -302,22 +323,22 @@ public final class Borrower {
     }
 
     boolean hasTurn() {
-        return application.user().turn().contains(this);
+        return group.user().turn().contains(this);
     }
 
     /** A job may send to several queues, through one producer or through one for each queue. */
     private boolean mayJoinTurn() {
-        return producerHasTurn() || application.user().turn().stream().allMatch(
+        return producerHasTurn() || group.user().turn().stream().allMatch(
                 each -> each.sender.connection.equals(sender.connection) && each.sender.queueId != sender.queueId);
     }
 
     private boolean producerHasTurn() {
         return sender.producer instanceof Object producer
-                && application.user().turn().stream().anyMatch(each -> producer.equals(each.sender.producer));
+                && group.user().turn().stream().anyMatch(each -> producer.equals(each.sender.producer));
     }
 
     private void endTurn() {
-        application.user().turn().remove(this);
+        group.user().turn().remove(this);
     }
 
     @Override

@@ -15,7 +15,7 @@ final class Debt {
         COMMON,
         /** The other half, for the one worker of each user that has the turn. */
         EXCLUSIVE,
-        /** Free space outside the reserve, for one borrower of each application that has stalled nevertheless. */
+        /** Free space outside the reserve, for one borrower of each group that has stalled nevertheless. */
         SPARE
     }
 
@@ -44,6 +44,7 @@ final class Debt {
     }
 
     private static final int MAX_MARGIN_DIVISOR = 16;
+    private static final int FLOOD_FACTOR = 16;
 
     /** Of half the reserve. A user with hung consumers never repays, and the sharing rule would leave too little. */
     private static final double MAX_USER_PART = 0.625;
@@ -58,10 +59,10 @@ final class Debt {
     private final Share[] shares;
     private final long[] owedBytes = new long[Pool.values().length];
 
-    Debt(Pools reserve, Holder application) {
+    Debt(Pools reserve, Holder group) {
         this.reserve = reserve;
-        this.user = application.enclosing(Holder.Kind.USER);
-        this.shares = Stream.of(reserve.common, reserve.exclusive, reserve.spare).map(each -> each.share(application))
+        this.user = group.enclosing(Holder.Kind.USER);
+        this.shares = Stream.of(reserve.common, reserve.exclusive, reserve.spare).map(each -> each.share(group))
                 .toArray(Share[]::new);
     }
 
@@ -84,20 +85,30 @@ final class Debt {
     }
 
     /**
-     * A borrower leaves as much as it owes, so that the largest borrowers stop first.
+     * A borrower leaves as much as it owes, so that the largest borrowers stop first. Without more, each of several floods
+     * would take half of the rest, and a few of them all of it. A borrower that may be one therefore leaves as much as its
+     * group owes, up to a multiple of its own debt.
      *
-     * @param yields whether it also leaves as much as its whole application owes
+     * @param consumes whether its own connection consumes
+     * @param furtherBytes what it must leave in addition
      */
-    boolean fits(Pool pool, long bytes, boolean yields) {
-        return withMargin(bytes) + owedBytes[pool.ordinal()] + (yields ? share(pool).used() : 0) <= headroom(pool);
+    boolean fits(Pool pool, long bytes, boolean consumes, long furtherBytes) {
+        long owed = owedBytes[pool.ordinal()];
+        long left = consumes ? owed : Math.min(groupBytes(pool), FLOOD_FACTOR * owed);
+        return withMargin(bytes) + left + furtherBytes <= headroom(pool);
     }
 
-    /** Whether the application's share has room, whatever that leaves to its other borrowers. */
+    /** Returns what its whole group owes to a pool. */
+    long groupBytes(Pool pool) {
+        return share(pool).used();
+    }
+
+    /** Whether the group's share has room, whatever that leaves to its other borrowers. */
     boolean fitsShare(long bytes) {
         return bytes <= headroom(Pool.COMMON);
     }
 
-    /** Makes the metrics and {@code why} show that the application is at its share. */
+    /** Makes the metrics and {@code why} show that the group is at its share. */
     void recordDenial(long bytes) {
         Share common = share(Pool.COMMON);
         var _ = common.fits(Math.min(withMargin(bytes) + owedBytes[Pool.COMMON.ordinal()], common.maxLimit()));

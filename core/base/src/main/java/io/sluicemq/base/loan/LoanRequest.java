@@ -6,10 +6,10 @@ import java.util.List;
 /**
  * The loan that a send needs in order to pass an alarm.
  *
- * @param sizeBytes the size of its messages, which is compared with the size of the application's deliveries
+ * @param sizeBytes the size of its messages, which is compared with the size of its group's deliveries
  * @param options the loans of which any one suffices, in the order of preference
  * @param owners the users whose queues it takes beyond their shares
- * @param needsStall whether the alarm usually ends without consumers, so that only a stalled application borrows
+ * @param needsStall whether the alarm usually ends without consumers, so that only a stalled group borrows
  */
 public record LoanRequest(long sizeBytes, List<Loan> options, List<Holder> owners, boolean needsStall) {
 

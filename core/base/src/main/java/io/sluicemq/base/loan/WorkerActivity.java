@@ -1,18 +1,18 @@
 package io.sluicemq.base.loan;
 
 import io.sluicemq.base.resource.Holder;
-import java.util.HashMap;
+import java.util.LinkedHashMap;
 import java.util.Map;
 import java.util.concurrent.atomic.LongAdder;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The unacknowledged and removed bytes of one application's consumers. Thread-safe; the methods that run for each
- * message take no lock.
+ * The unacknowledged and removed bytes of the consumers of one {@link WorkerGroup}. Thread-safe; the methods that
+ * run for each message take no lock.
  */
 public final class WorkerActivity {
 
-    /** A queue from which the application consumes. Equal objects stand for the same queue. */
+    /** A queue from which the group consumes. Equal objects stand for the same queue. */
     public interface Source {
 
         /** Returns the size of its messages. May be called from any thread. */
@@ -22,55 +22,56 @@ public final class WorkerActivity {
         boolean isBlocked();
     }
 
-    private final Holder application;
+    private final Holder holder;
     private final LongAdder heldBytes = new LongAdder();
     private final LongAdder blockedBytes = new LongAdder();
     private final LongAdder unblockedBytes = new LongAdder();
     private final LongAdder freedDiskBytes = new LongAdder();
     private final LongAdder freedMemoryBytes = new LongAdder();
-    private final Map<Source, Integer> sources = new HashMap<>(0);
+    private final Map<Source, SourceActivity> sources = new LinkedHashMap<>(0);
     private volatile @Nullable Runnable listener;
     private int connections;
-    private long lowestBacklogBytes;
+
+    /** The part of {@link #unblockedBytes} that has counted. */
+    private volatile long countedBytes;
+
+    /** How many uncounted bytes a source remembers; 0 before the first request for a loan during an alarm. */
+    private long recentBytes;
+
     private volatile long expiredBytes;
 
-    WorkerActivity(Holder application) {
-        this.application = application;
+    WorkerActivity(Holder holder) {
+        this.holder = holder;
     }
 
-    /** Adjusts the unacknowledged deliveries. Report a removal first, so that the credit has no gap. */
-    public void addHeldBytes(long deltaBytes) {
+    void addHeldBytes(long deltaBytes) {
         heldBytes.add(deltaBytes);
         notifyListener();
     }
 
-    /** Records a removal from a queue that its producers can refill. */
-    public void onRemoved(long sizeBytes) {
+    void onRemoved(long sizeBytes) {
         unblockedBytes.add(sizeBytes);
         notifyListener();
     }
 
-    /**
-     * Records a removal from a queue whose producers are blocked.
-     *
-     * @param freedBytes the space that it frees in the medium; 0 if another queue may keep the message
-     */
-    public void onRemovedFromBlocked(long sizeBytes, Medium medium, long freedBytes) {
+    void onRemovedFromBlocked(long sizeBytes, Medium medium, long freedBytes) {
         blockedBytes.add(sizeBytes);
         freed(medium).add(freedBytes);
         notifyListener();
     }
 
-    public synchronized void addSource(Source source) {
-        if (sources.merge(source, 1, Integer::sum) == 1) {
-            lowestBacklogBytes += source.backlogBytes();
-        }
+    synchronized SourceActivity addSource(Source source) {
+        SourceActivity added = sources.computeIfAbsent(source, SourceActivity::new);
+        added.addConsumers(1);
+        return added;
     }
 
-    /** Undoes one call of {@link #addSource}. */
-    public synchronized void removeSource(Source source) {
-        if (sources.computeIfPresent(source, (_, count) -> count == 1 ? null : count - 1) == null) {
-            lowestBacklogBytes = Math.max(0, lowestBacklogBytes - source.backlogBytes());
+    synchronized void removeSource(Source source) {
+        if (sources.get(source) instanceof SourceActivity known && known.addConsumers(-1) == 0) {
+            sources.remove(source);
+            if (recentBytes > 0) {
+                countedBytes = countedBytes + known.takeCountedBytes(recentBytes);
+            }
         }
     }
 
@@ -84,8 +85,8 @@ public final class WorkerActivity {
         listener = value;
     }
 
-    Holder application() {
-        return application;
+    Holder holder() {
+        return holder;
     }
 
     /** Returns the new number of connections. */
@@ -94,22 +95,37 @@ public final class WorkerActivity {
         return connections;
     }
 
-    synchronized long backlogBytes(boolean blocked) {
-        return sources.keySet().stream().filter(each -> each.isBlocked() == blocked).mapToLong(Source::backlogBytes)
-                .sum();
+    /** Starts to measure its sources, unless it does so already. */
+    synchronized void startMeasuring(long recentBytes) {
+        if (this.recentBytes == 0) {
+            sources.values().forEach(SourceActivity::startMeasuring);
+        }
+        this.recentBytes = Math.max(1, recentBytes);
     }
 
-    /** Makes the current backlog of its sources the start for {@link #takeShrinkage}. */
-    synchronized void markBacklog() {
-        lowestBacklogBytes = sources.keySet().stream().mapToLong(Source::backlogBytes).sum();
+    /** Updates {@link #countedBytes}. Visits every source. */
+    synchronized void measure() {
+        if (recentBytes > 0) {
+            long bytes = countedBytes;
+            for (SourceActivity each : sources.values()) {
+                bytes += each.takeCountedBytes(recentBytes);
+            }
+            countedBytes = bytes;
+        }
     }
 
-    /** Returns by how much the backlog has fallen below its lowest earlier value. */
-    synchronized long takeShrinkage() {
-        long before = lowestBacklogBytes;
-        markBacklog();
-        lowestBacklogBytes = Math.min(before, lowestBacklogBytes);
-        return before - lowestBacklogBytes;
+    /** Returns whether any source has stalled; see {@link SourceActivity#checkStall}. */
+    synchronized boolean checkStalls(boolean sendWaited) {
+        boolean stalled = false;
+        for (SourceActivity each : sources.values()) {
+            stalled |= each.checkStall(sendWaited);
+        }
+        measure();
+        return stalled;
+    }
+
+    long countedBytes() {
+        return countedBytes;
     }
 
     synchronized int sourceCount() {
@@ -129,7 +145,9 @@ public final class WorkerActivity {
         return expiredBytes;
     }
 
-    void expireRemovals() {
+    /** Call when an alarm has ended. */
+    synchronized void expireRemovals() {
+        recentBytes = 0;
         expiredBytes = blockedBytes();
     }
 

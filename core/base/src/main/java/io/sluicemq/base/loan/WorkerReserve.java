@@ -20,7 +20,7 @@ import java.util.function.ToLongFunction;
 import java.util.stream.Collectors;
 
 /**
- * Lends disk space and memory to applications whose consumers must send before they can free any (decision 0680).
+ * Lends disk space and memory to each {@link WorkerGroup} whose consumers must send before they can free any (decision 0680).
  * Thread-safe. Its lock guards the whole package except {@link WorkerActivity}, and only sends under an alarm take it.
  *
  * <p>Invariant: a debt ends only when its user removes messages, when the limited users of its virtual host have shrunk
@@ -30,7 +30,7 @@ import java.util.stream.Collectors;
  */
 public final class WorkerReserve {
 
-    /** An application has stalled if a send of it waits, and it removes nothing between two checks. */
+    /** A group has stalled if a send of it waits, and it removes nothing from one of its sources between two checks. */
     private static final long STALL_CHECK_NANOS = TimeUnit.MILLISECONDS.toNanos(500);
 
     private static final long REVIEW_DELAY_NANOS = TimeUnit.MILLISECONDS.toNanos(2);
@@ -41,7 +41,7 @@ public final class WorkerReserve {
     /** The borrowers of one virtual host. */
     private static final class Host {
         final Map<Holder, UserDebts> users = new HashMap<>();
-        final Map<WorkerActivity, ApplicationCredit> applications = new LinkedHashMap<>();
+        final Map<WorkerActivity, GroupCredit> groups = new LinkedHashMap<>();
 
         /** The disk space of its limited users at the latest sample that ended without a debt. */
         long baselineBytes;
@@ -53,15 +53,15 @@ public final class WorkerReserve {
         void repayWithheld(long freedBytes) {
             if (freedBytes > 0) {
                 long rest = freedBytes;
-                for (ApplicationCredit each : applications.values().stream()
-                        .sorted(Comparator.comparingLong(ApplicationCredit::diskDebtBytes)).toList()) {
+                for (GroupCredit each : groups.values().stream()
+                        .sorted(Comparator.comparingLong(GroupCredit::diskDebtBytes)).toList()) {
                     rest -= each.repayWithheld(rest);
                 }
             }
         }
 
         void forgive(Medium medium) {
-            applications.values().forEach(each -> each.repay(medium, Long.MAX_VALUE));
+            groups.values().forEach(each -> each.repay(medium, Long.MAX_VALUE));
             users.values().forEach(each -> each.abandoned(medium).repay(Long.MAX_VALUE));
         }
     }
@@ -106,36 +106,42 @@ public final class WorkerReserve {
 
     // ---- connections
 
-    /** Returns the activity that all connections of an application share. Each must {@link #leave} once. */
-    public synchronized WorkerActivity join(Holder application) {
-        WorkerActivity activity = activities.computeIfAbsent(application, WorkerActivity::new);
+    /**
+     * Adds a connection, which must {@link #leave} once.
+     *
+     * @param group the result of {@link WorkerGroup#holderBelow}
+     */
+    public synchronized WorkerConnection join(Holder group) {
+        WorkerActivity activity = activities.computeIfAbsent(group, WorkerActivity::new);
         activity.addConnections(1);
-        return activity;
+        return new WorkerConnection(activity);
     }
 
     /** Call after the connection has closed its borrowers. */
-    public synchronized void leave(WorkerActivity activity) {
+    public synchronized void leave(WorkerConnection connection) {
+        WorkerActivity activity = connection.activity();
         if (activity.addConnections(-1) == 0) {
-            activities.remove(activity.application());
+            activities.remove(activity.holder());
             activity.setListener(null);
             if (hosts.get(hostOf(activity)) instanceof Host host
-                    && host.applications.remove(activity) instanceof ApplicationCredit credit) {
+                    && host.groups.remove(activity) instanceof GroupCredit credit) {
                 credit.settle();
             }
         }
     }
 
     /** @param onAvailable runs on the home loop, and should only schedule a task */
-    public synchronized Borrower open(WorkerActivity activity, Borrower.Sender sender, Runnable onAvailable) {
+    public synchronized Borrower open(Borrower.Sender sender, Runnable onAvailable) {
+        WorkerActivity activity = sender.connection().activity();
         Host host = hosts.computeIfAbsent(hostOf(activity), name -> {
             Host created = new Host();
             created.baselineBytes = limitedBytes.getOrDefault(name, 0L);
             return created;
         });
-        UserDebts user = host.users.computeIfAbsent(activity.application().enclosing(Holder.Kind.USER),
+        UserDebts user = host.users.computeIfAbsent(activity.holder().enclosing(Holder.Kind.USER),
                 name -> new UserDebts(this, name));
-        ApplicationCredit credit =
-                host.applications.computeIfAbsent(activity, _ -> new ApplicationCredit(this, activity, user));
+        GroupCredit credit =
+                host.groups.computeIfAbsent(activity, _ -> new GroupCredit(this, activity, user));
         Borrower borrower = new Borrower(this, credit, sender, onAvailable);
         credit.borrowers().add(borrower);
         borrowers++;
@@ -143,7 +149,7 @@ public final class WorkerReserve {
         return borrower;
     }
 
-    void remove(ApplicationCredit credit, Borrower borrower) {
+    void remove(GroupCredit credit, Borrower borrower) {
         credit.remove(borrower);
         borrowers--;
         if (credit.borrowers().isEmpty() && !memoryAlarm && !limitedBytes.containsKey(hostOf(credit.activity()))) {
@@ -153,7 +159,7 @@ public final class WorkerReserve {
     }
 
     private static Holder hostOf(WorkerActivity activity) {
-        return activity.application().enclosing(Holder.Kind.VIRTUAL_HOST);
+        return activity.holder().enclosing(Holder.Kind.VIRTUAL_HOST);
     }
 
     // ---- the alarms
@@ -210,19 +216,19 @@ public final class WorkerReserve {
 
     /** Returns whether nothing remains of the host. */
     private boolean reset(Host host) {
-        for (ApplicationCredit credit : List.copyOf(host.applications.values())) {
+        for (GroupCredit credit : List.copyOf(host.groups.values())) {
             credit.settle();
             credit.reset();
             credit.activity().expireRemovals();
             if (credit.borrowers().isEmpty()) {
-                host.applications.remove(credit.activity());
+                host.groups.remove(credit.activity());
                 credit.activity().setListener(null);
             }
         }
         host.forgive(Medium.DISK);
         host.forgive(Medium.MEMORY);
         host.users.values().forEach(each -> each.owners().clear());
-        return host.applications.isEmpty();
+        return host.groups.isEmpty();
     }
 
     boolean isAtCeiling(Medium medium, UserDebts user) {
@@ -249,11 +255,11 @@ public final class WorkerReserve {
         List<Runnable> ready = new ArrayList<>();
         boolean needsCheck = false;
         synchronized (this) {
-            List<ApplicationCredit> all =
-                    hosts.values().stream().flatMap(host -> host.applications.values().stream()).toList();
+            List<GroupCredit> all =
+                    hosts.values().stream().flatMap(host -> host.groups.values().stream()).toList();
             sources = all.stream().mapToLong(credit -> credit.activity().sourceCount()).sum();
-            for (ApplicationCredit credit : all) {
-                credit.measureBacklog();
+            for (GroupCredit credit : all) {
+                credit.activity().measure();
                 credit.settle();
                 needsCheck |= checksStalls ? credit.checkStall() : credit.mayStall();
             }
@@ -265,10 +271,10 @@ public final class WorkerReserve {
         ready.forEach(Runnable::run);
     }
 
-    /** Describes the loans with one line for each application. */
+    /** Describes the loans with one line for each group. */
     @Override
     public synchronized String toString() {
-        return hosts.values().stream().flatMap(host -> host.applications.values().stream()).map(Object::toString)
+        return hosts.values().stream().flatMap(host -> host.groups.values().stream()).map(Object::toString)
                 .collect(Collectors.joining("\n"));
     }
 

@@ -7,6 +7,7 @@ import io.sluicemq.api.Completion;
 import io.sluicemq.api.auth.UserAccess;
 import io.sluicemq.api.auth.UserPrincipal;
 import io.sluicemq.api.consumer.Delivery;
+import io.sluicemq.api.diagnosis.IncidentCause;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.session.BrokerSession.Transaction;
 import io.sluicemq.api.session.XaId;
@@ -21,7 +22,9 @@ import io.sluicemq.broker.settings.AddressFullPolicy;
 import io.sluicemq.broker.settings.AddressRule;
 import io.sluicemq.broker.settings.AddressSettings;
 import io.sluicemq.testkit.ExceedsLimit;
+import java.util.ArrayDeque;
 import java.util.ArrayList;
+import java.util.Deque;
 import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
@@ -44,6 +47,8 @@ class WorkerLoanTest {
     private static final int FREE_LIMIT_BYTES = 256 << 10;
     private static final int DISK_BYTES = 4 << 20;
     private static final int JOB_BYTES = 8_000;
+    private static final int SMALL_JOB_BYTES = 2_000;
+    private static final String HOST = "192.0.2.7";
 
     /** How a worker sends and acknowledges. */
     enum Style {
@@ -60,6 +65,8 @@ class WorkerLoanTest {
     private final TestClient owner = broker.connect(0);
     private boolean persistent = true;
     private int blockedNotices;
+    private final List<Flood> floods = new ArrayList<>();
+    private int connections;
 
     /** Whether the workers write faster than compaction reclaims, so that the journal is full until a checkpoint. */
     private boolean outrunsCompaction;
@@ -590,6 +597,269 @@ class WorkerLoanTest {
         IntStream.range(0, 150).forEach(_ -> broker.advanceMillis(100));
 
         assertThat(drain(style, "jobs", JOB_BYTES - 500)).isGreaterThanOrEqualTo(jobs - 50);
+    }
+
+    /** The names of a worker's two connections and of the outside producers. All connect from one address. */
+    enum Names {
+        SAME("shop", "shop", "shop"), DIFFERENT("reader", "writer", "web"),
+        PRODUCERS_LIKE_THE_CONSUMER("orders", "orders.publisher", "orders"), NONE("", "", "");
+
+        final String reader;
+        final String writer;
+        final String producer;
+
+        Names(String reader, String writer, String producer) {
+            this.reader = reader;
+            this.writer = writer;
+            this.producer = producer;
+        }
+    }
+
+    private TestClient connectFrom(String address, String name) {
+        return broker.connectNamed(++connections % 2,
+                (address + ":" + connections + " -> 192.0.2.1:5672 " + name).strip());
+    }
+
+    /** An outside producer that sends its next job as soon as the previous one is confirmed. */
+    private final class Flood {
+        final Sender sender;
+        final String queue;
+        RecordingCallback<Void> confirm;
+        int sent;
+
+        Flood(TestClient client, String queue) {
+            this.sender = new Sender(client);
+            this.queue = queue;
+            floods.add(this);
+        }
+
+        void send() {
+            for (int i = 0; i < 4 && (confirm == null || confirm.done); i++) {
+                confirm = sender.start(job(queue, SMALL_JOB_BYTES));
+                sent++;
+            }
+        }
+    }
+
+    /** Lets a millisecond pass, in which the outside producers send all that they can. */
+    private void tick() {
+        floods.forEach(Flood::send);
+        broker.advanceMillis(1);
+    }
+
+    /** Adds four outside producers, and returns the number of jobs once all are blocked. */
+    private int flood(String name, String queue) {
+        IntStream.range(0, 4).forEach(_ -> new Flood(connectFrom(HOST, name), queue));
+        for (int idle = 0; idle < 100; idle = floods.stream().anyMatch(each -> each.confirm.done) ? 0 : idle + 1) {
+            tick();
+        }
+        return (int) broker.queue(queue).account().usedMessages();
+    }
+
+    /** A worker that sends on a second connection, and awaits each confirm. */
+    private final class TimedWorker {
+        final TestClient reader;
+        final Sender writer;
+        final Deque<Delivery> prefetched = new ArrayDeque<>();
+        int prefetch = 20;
+        Runnable meanwhile = () -> {};
+
+        /** The sends that have waited for as long as the detection of a stall takes. */
+        int pauses;
+
+        TimedWorker(Names names) {
+            reader = connectFrom(HOST, names.reader);
+            writer = new Sender(connectFrom(HOST, names.writer));
+        }
+
+        Delivery next() {
+            while (prefetched.size() < prefetch && reader.gets("jobs") instanceof Delivery delivery) {
+                prefetched.add(delivery);
+            }
+            tick();
+            return prefetched.remove();
+        }
+
+        void acknowledge(Delivery delivery) {
+            reader.settles(delivery, Delivery.Outcome.ACCEPTED).result();
+        }
+
+        void send(String queue, int bytes) {
+            RecordingCallback<Void> confirm = writer.start(job(queue, bytes));
+            for (int millis = 0; !confirm.done; millis++) {
+                assertThat(millis).as(() -> "the wait for " + broker.engine.context(0).memory().budget().workers())
+                        .isLessThan(3_000);
+                pauses += millis == 400 ? 1 : 0;
+                meanwhile.run();
+                tick();
+            }
+            confirm.result();
+        }
+
+        void process(int jobs, int period, String target, int bytes) {
+            for (int i = 0; i < jobs; i++) {
+                Delivery delivery = next();
+                if (i % period == 0) {
+                    send(target, bytes);
+                }
+                acknowledge(delivery);
+            }
+        }
+    }
+
+    @ParameterizedTest
+    @CsvSource({"SAME, 10, 100", "DIFFERENT, 10, 100", "PRODUCERS_LIKE_THE_CONSUMER, 10, 100", "NONE, 10, 100",
+        "SAME, 1, 1900", "DIFFERENT, 1, 1900", "NONE, 1, 1900", "DIFFERENT, 1, 100"})
+    @Tag("full")
+    void shouldSendFollowUpsUnderAnyNamesBesideProducersThatNeverStop(Names names, int period, int bytes) {
+        int jobs = flood(names.producer, "jobs");
+        TimedWorker worker = new TimedWorker(names);
+
+        worker.process(jobs, period, "jobs", bytes);
+
+        assertThat(worker.pauses).isZero();
+        assertThat(floods).as("producers that were told that they are blocked")
+                .allMatch(each -> each.sender.client.lowCalls > 0);
+    }
+
+    @ParameterizedTest
+    @CsvSource({"SAME, 60, true", "DIFFERENT, 60, true", "NONE, 60, true", "DIFFERENT, 60, false",
+        "DIFFERENT, 100, false"})
+    @Tag("full")
+    void shouldRetryEveryJobWithFurtherHeadersWithoutAPause(Names names, int headerBytes, boolean producersContinue) {
+        int jobs = flood(names.producer, "jobs");
+        if (!producersContinue) {
+            floods.clear();
+        }
+        TimedWorker worker = new TimedWorker(names);
+
+        for (int i = 0; i < jobs; i++) {
+            worker.acknowledge(worker.next());
+            worker.send("jobs", SMALL_JOB_BYTES + headerBytes);
+        }
+
+        assertThat(worker.pauses).isZero();
+    }
+
+    @ParameterizedTest
+    @ValueSource(ints = {SMALL_JOB_BYTES + 500, 2 * SMALL_JOB_BYTES})
+    @Tag("full")
+    void shouldLetAWorkerGrowItsQueueByAHundredthOfTheJournal(int bytes) {
+        flood("web", "jobs");
+        floods.clear();
+        long before = storedBytes("jobs");
+        TimedWorker worker = new TimedWorker(Names.DIFFERENT);
+
+        while (storedBytes("jobs") - before < broker.log().space().capacityBytes() / 100) {
+            worker.process(1, 1, "jobs", bytes);
+        }
+
+        assertThat(worker.pauses).isLessThanOrEqualTo(1);
+    }
+
+    /** The first jobs take so long that the producers borrow all that a stalled group may. */
+    @ParameterizedTest
+    @CsvSource({"4, 0", "4, 5", "40, 0", "40, 5"})
+    @Tag("full")
+    void shouldKeepWorkingBesideProducersThatArriveWhileItHoldsManyJobs(int producers, int longJobs) {
+        flood("web", "jobs");
+        TimedWorker worker = new TimedWorker(Names.DIFFERENT);
+        worker.prefetch = 200;
+        worker.process(1, 1, "jobs", 100);
+        IntStream.range(0, producers).forEach(_ -> new Flood(connectFrom(HOST, "web"), "jobs"));
+
+        for (int i = 0; i < longJobs; i++) {
+            for (int step = 0; step < 40; step++) {
+                tick();
+                broker.advanceMillis(50);
+            }
+            worker.process(1, 1, "jobs", SMALL_JOB_BYTES - 100);
+        }
+        worker.process(500, 1, "jobs", SMALL_JOB_BYTES - 100);
+
+        assertThat(worker.pauses).isLessThanOrEqualTo(2 + longJobs);
+    }
+
+    @Test
+    @Tag("full")
+    void shouldRepayAWorkerBeforeAProducerWhoseConnectionConsumesAnotherQueue() {
+        int jobs = flood("web", "jobs");
+        TimedWorker worker = new TimedWorker(Names.DIFFERENT);
+        TestClient web = connectFrom(HOST, "web");
+        assertThat(web.gets("results")).isNull();
+        new Flood(web, "jobs");
+
+        worker.process(jobs, 1, "jobs", SMALL_JOB_BYTES / 2);
+
+        assertThat(worker.pauses).isZero();
+    }
+
+    @Test
+    @Tag("full")
+    void shouldDetectTheStallOfAWorkerBesideABusyProgramOnItsHost() {
+        owner.declaresDurable("chat", Map.of());
+        flood("web", "results");
+        floods.clear();
+        Sender feed = new Sender(connectFrom("192.0.2.8", "feed"));
+        IntStream.range(0, 30).forEach(_ -> feed.start(job("jobs", 100)));
+        TestClient chat = connectFrom(HOST, "chat");
+        TimedWorker worker = new TimedWorker(Names.DIFFERENT);
+        worker.meanwhile = () -> {
+            feed.start(message("", "chat", "x", false, 0, Message.NO_TTL));
+            chat.settles(chat.gets("chat"), Delivery.Outcome.ACCEPTED).result();
+        };
+
+        for (int i = 0; i < 100; i++) {
+            feed.start(job("jobs", 100));
+            worker.process(1, 1, "results", 100);
+        }
+
+        assertThat(worker.pauses).isBetween(1, 3);
+    }
+
+    @Test
+    @Tag("full")
+    void shouldNotGrowAForgottenQueueByOtherTrafficBesideAHungConsumer() {
+        owner.declaresDurable("hung", Map.of());
+        Sender healthy = new Sender(connectFrom(HOST, "shop"));
+        IntStream.range(0, 10).forEach(_ -> healthy.start(job("hung", JOB_BYTES)));
+        flood("web", "results");
+        long before = storedBytes("results");
+        connectFrom(HOST, "hung").gets("hung");
+
+        for (int i = 0; i < 200; i++) {
+            assertThat(healthy.sends(job("jobs", JOB_BYTES))).isTrue();
+            healthy.client.settles(healthy.client.gets("jobs"), Delivery.Outcome.ACCEPTED).result();
+            tick();
+            broker.advanceMillis(50);
+        }
+
+        assertThat(storedBytes("results") - before).isLessThan(DISK_BYTES / 100);
+    }
+
+    @Test
+    @Tag("full")
+    void shouldLendNothingToAProducerOnAnotherHostUnderTheNameOfAConsumer() {
+        flood("shop", "jobs");
+        TestClient consumer = connectFrom("192.0.2.8", "shop");
+        IntStream.range(0, 10).forEach(_ -> consumer.gets("jobs"));
+
+        assertThat(new Sender(connectFrom(HOST, "shop")).sends(job("jobs", 100))).isFalse();
+        assertThat(reserve().used()).isZero();
+    }
+
+    @ParameterizedTest
+    @CsvSource({"192.0.2.7, reader, BLOCKED_WORKER", "192.0.2.7, writer, BLOCKED_WORKER",
+        "192.0.2.8, writer, STALLED_CONSUMER"})
+    @Tag("full")
+    void shouldDiagnoseABlockedWorkerByItsUserAndAddress(String address, String name, IncidentCause cause) {
+        broker.engine.startTrafficSampling();
+        new Sender(connectFrom(HOST, "writer")).fills("jobs");
+        connectFrom(address, name).consumes("jobs", 1);
+        new Sender(connectFrom(HOST, "writer")).fills("jobs");
+        broker.advanceMillis(15_000);
+
+        assertThat(broker.verdict().explain("/", "jobs").orElseThrow().reason().cause()).isEqualTo(cause);
     }
 
     private void growOtherHostUntilTheCeiling() {

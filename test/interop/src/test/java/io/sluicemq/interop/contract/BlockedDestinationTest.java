@@ -6,6 +6,7 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.rabbitmq.client.Channel;
+import com.rabbitmq.client.ConnectionFactory;
 import com.rabbitmq.client.MessageProperties;
 import io.sluicemq.harness.BrokerUnderTest;
 import io.sluicemq.harness.RawMqttClient;
@@ -75,8 +76,10 @@ class BlockedDestinationTest {
         broker = InternalBroker.builder()
                 .config(Files.writeString(directory.resolve("sluicemq.yaml"), cause.configuration))
                 .port(0).data(directory.resolve("data")).start();
-        // It consumes, so a producer of the same application could borrow past an alarm.
-        admin = RealClients.rabbitMq(BrokerUnderTest.at(broker.amqpPort())).newConnection("admin").createChannel();
+        // It consumes, so a producer from the same address could borrow past an alarm.
+        ConnectionFactory factory = RealClients.rabbitMq(BrokerUnderTest.at(broker.amqpPort()));
+        RealClients.useSecondAddress(factory);
+        admin = factory.newConnection("admin").createChannel();
         admin.queueDeclare(BLOCKED, true, false, false, null);
         admin.queueDeclare(FREE, false, false, false, null); // it needs no disk
         admin.queueBind(BLOCKED, "amq.topic", "devices.*");

@@ -112,12 +112,13 @@ public final class InteropFixture {
         });
     }
 
-    /** Connects as a separate application, whose deliveries let no other client of the test borrow past an alarm. */
+    /** Connects as a separate application on another host, whose deliveries let no other client of the test borrow past an alarm. */
     public Connection connectAs(String application) throws IOException, TimeoutException {
         return connect(factory -> {
             Map<String, Object> properties = new HashMap<>(factory.getClientProperties());
             properties.put("connection_name", application);
             factory.setClientProperties(properties);
+            RealClients.useSecondAddress(factory);
         });
     }
 

@@ -1,6 +1,7 @@
 package io.sluicemq.broker.admin.diagnosis;
 
 import io.sluicemq.api.diagnosis.ClientDiagnosis;
+import io.sluicemq.base.loan.WorkerGroup;
 import io.sluicemq.broker.observe.client.ApplicationLog;
 import io.sluicemq.broker.observe.client.ClientApplication;
 import io.sluicemq.broker.observe.client.Intervention;
@@ -40,8 +41,9 @@ final class ApplicationGraph {
     private final Map<ApplicationLog.SeriesKey, Intervention.Series> series = new LinkedHashMap<>();
     private final Map<String, Set<ClientApplication>> publishers = new HashMap<>();
     private final Map<ClientApplication, List<String>> readQueues = new HashMap<>();
-    private final Map<ClientApplication, BlockedSend> blocked = new HashMap<>();
-    private final Map<String, ClientApplication> byBlockedConnection = new HashMap<>();
+    private final Map<WorkerGroup, Map<ClientApplication, BlockedSend>> blocked = new HashMap<>();
+    private final Map<WorkerGroup, BlockedSend> blockedByAlarm = new HashMap<>();
+    private final Map<String, BlockedSend> byBlockedConnection = new HashMap<>();
 
     /** @param facts those of each loop */
     ApplicationGraph(List<QueueFlow> queues, List<ApplicationLog.HostFacts> facts, List<ConnectionFlow> connections,
@@ -62,8 +64,11 @@ final class ApplicationGraph {
                 withoutChannels.putIfAbsent(each.application(), each);
             }
             if (each.blockedSend() instanceof BlockedSend send) {
-                blocked.putIfAbsent(send.application(), send);
-                byBlockedConnection.put(send.connection(), send.application());
+                blocked.computeIfAbsent(send.group(), _ -> new HashMap<>(2)).putIfAbsent(send.application(), send);
+                if (send.alarm()) {
+                    blockedByAlarm.putIfAbsent(send.group(), send);
+                }
+                byBlockedConnection.put(send.connection(), send);
             }
         }
         for (Intervention.Series each : series.values()) {
@@ -98,15 +103,22 @@ final class ApplicationGraph {
         return series.values();
     }
 
+    /**
+     * Returns the send of its {@link WorkerGroup} for which a consumer most probably waits. Any hung consumer blocks
+     * producers at an explicit limit, so such a send is evidence only under the consumer's own name.
+     */
     @Nullable
-    BlockedSend blockedSendOf(ClientApplication application) {
-        return blocked.get(application);
+    BlockedSend blockedSendOf(QueueFlow.Reader consumer) {
+        WorkerGroup group = WorkerGroup.of(consumer.application().user(), consumer.connection());
+        BlockedSend named = blocked.getOrDefault(group, Map.of()).get(consumer.application());
+        return byBlockedConnection.getOrDefault(consumer.connection(),
+                named == null ? blockedByAlarm.get(group) : named);
     }
 
     /** Returns the application of a connection that is blocked now. */
     @Nullable
     ClientApplication ofBlocked(String connection) {
-        return byBlockedConnection.get(connection);
+        return byBlockedConnection.get(connection) instanceof BlockedSend send ? send.application() : null;
     }
 
     @Nullable

@@ -3,6 +3,7 @@ package io.sluicemq.broker.admin.diagnosis;
 import io.sluicemq.api.admin.ConnectionView;
 import io.sluicemq.api.producer.WaitReason;
 import io.sluicemq.api.session.ConnectionDetails;
+import io.sluicemq.base.loan.WorkerGroup;
 import io.sluicemq.broker.observe.client.ClientApplication;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
@@ -11,8 +12,13 @@ import org.jspecify.annotations.Nullable;
  * A connection whose sends the broker holds back.
  *
  * @param waitsFor completes "waits for"
+ * @param alarm whether an alarm blocks it, so that it would borrow if it were a worker
  */
-public record BlockedSend(ClientApplication application, String connection, String waitsFor) {
+public record BlockedSend(ClientApplication application, String connection, String waitsFor, boolean alarm) {
+
+    WorkerGroup group() {
+        return WorkerGroup.of(application.user(), connection);
+    }
 
     /** Returns null unless a publish, a commit or a request for credit waits. */
     public static @Nullable BlockedSend of(ClientApplication application, ConnectionView view) {
@@ -21,7 +27,9 @@ public record BlockedSend(ClientApplication application, String connection, Stri
         Stream<String> credit = view.details().channels().stream().map(ConnectionDetails.Channel::blockedOn)
                 .filter(each -> !each.isEmpty()).map(each -> "credit: " + each);
         return Stream.concat(waits, credit).findFirst()
-                .map(text -> new BlockedSend(application, view.name(), text)).orElse(null);
+                .map(text -> new BlockedSend(application, view.name(), text,
+                        view.waits().containsKey(WaitReason.ALARM)))
+                .orElse(null);
     }
 
     /** The other waits end by themselves in a moment, concern deliveries, or are the client's own doing. */

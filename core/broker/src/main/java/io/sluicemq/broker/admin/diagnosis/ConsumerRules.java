@@ -135,11 +135,16 @@ final class ConsumerRules {
     @Nullable
     DiagnosisBuilder blockedWorker(List<Reader> stopped) {
         for (Reader worker : stopped) {
-            if (graph.applications().blockedSendOf(worker.application()) instanceof BlockedSend send) {
+            if (graph.applications().blockedSendOf(worker) instanceof BlockedSend send) {
                 boolean own = send.connection().equals(worker.connection());
                 DiagnosisBuilder found = new DiagnosisBuilder(IncidentCause.BLOCKED_WORKER,
                         stall(worker) + ", while a send on "
-                                + (own ? "the same connection" : "another of its connections") + " waits for "
+                                + (own
+                                        ? "the same connection"
+                                        : send.application().equals(worker.application())
+                                                ? "another of its connections"
+                                                : "another connection of its user and source address")
+                                + " waits for "
                                 + send.waitsFor(),
                         List.of(worker),
                         Remedies.unblockSend(queue, send)).lasted(worker.stalledMillis()).shows(Symptom.BLOCKED);
@@ -148,7 +153,7 @@ final class ConsumerRules {
                 }
                 if (!own) {
                     found.guess().addEffect(
-                            "either the worker waits for that send, or the two are unrelated and its task is long or hangs; distinct connection names tell unrelated programs apart");
+                            "either the worker waits for that send, or the two are unrelated and its task is long or hangs");
                 }
                 return found;
             }

@@ -13,6 +13,7 @@ import io.sluicemq.api.session.Broker.SessionSpec;
 import io.sluicemq.api.session.SessionListener;
 import io.sluicemq.base.LogRateLimiter;
 import io.sluicemq.base.LoopOwned;
+import io.sluicemq.base.loan.WorkerGroup;
 import io.sluicemq.base.resource.Holder;
 import io.sluicemq.base.resource.Resource;
 import io.sluicemq.base.resource.Share;
@@ -140,7 +141,8 @@ public final class SessionFlow implements ConnectionPermit.Session, InputBudget.
                 host, storage.loop(), counters, memory, shared.metrics.blockedNanos(), client, false);
         admission.attach(input, new SessionRateLimits(storage.loop(), counters, host, spec));
         this.alarm = new SessionAlarmState(storage, memory, spec, this);
-        this.loans = new SessionLoans(this, storage, memory, holder.enclosing(Holder.Kind.APPLICATION));
+        this.loans = new SessionLoans(this, storage, memory,
+                WorkerGroup.of(spec.user().name(), spec.name()).holderBelow(holder.enclosing(Holder.Kind.USER)));
         this.spool = new PublishSpool(this, storage, memory, counters);
         this.disk = new ConnectionDiskState(storage.disk(), host.diskAllowance(), holder,
                 () -> spool.journalBytes() + transactions().journalBytes(), loans);

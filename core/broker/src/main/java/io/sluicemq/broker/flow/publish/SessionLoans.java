@@ -7,6 +7,7 @@ import io.sluicemq.base.loan.LoanRequest;
 import io.sluicemq.base.loan.LoanRequest.Loan;
 import io.sluicemq.base.loan.Medium;
 import io.sluicemq.base.loan.WorkerActivity;
+import io.sluicemq.base.loan.WorkerConnection;
 import io.sluicemq.base.loan.WorkerReserve;
 import io.sluicemq.base.resource.Holder;
 import io.sluicemq.broker.eventloop.LoopStorage;
@@ -115,13 +116,13 @@ public final class SessionLoans implements ConnectionDiskState.Lender {
     private final LoopStorage storage;
     private final ResourceAlarmMonitor alarms;
     private final WorkerReserve reserve;
-    private final Holder application;
+    private final Holder group;
     private final Map<Key, Account> accounts = new LinkedHashMap<>(0);
     private final List<Source> formerSources = new ArrayList<>(0);
-    private @Nullable WorkerActivity activity;
+    private @Nullable WorkerConnection connection;
     private @Nullable Refusal refusal;
 
-    /** The destination of a body that was paused while the application had no credit, until it requests its loan. */
+    /** The destination of a body that was paused while its group had no credit, until it requests its loan. */
     private @Nullable Key pausedWithoutCredit;
     private boolean consumes;
 
@@ -133,18 +134,18 @@ public final class SessionLoans implements ConnectionDiskState.Lender {
 
     private boolean closed;
 
-    SessionLoans(SessionFlow session, LoopStorage storage, LoopMemoryTracker memory, Holder application) {
+    SessionLoans(SessionFlow session, LoopStorage storage, LoopMemoryTracker memory, Holder group) {
         this.session = session;
         this.storage = storage;
         this.alarms = memory.alarms();
         this.reserve = memory.budget().workers();
-        this.application = application;
+        this.group = group;
     }
 
     // ---- consumers
 
     /** Returns where a new consumer of the queue reports its deliveries, or null if the session has closed. */
-    public @Nullable WorkerActivity onConsumerAdded(String queue) {
+    public WorkerConnection.@Nullable Meter onConsumerAdded(String queue) {
         if (closed) {
             return null;
         }
@@ -152,28 +153,27 @@ public final class SessionLoans implements ConnectionDiskState.Lender {
             consumes = true;
             accounts.values().forEach(each -> each.borrower.markConsuming());
         }
-        activity().addSource(new Source(session.host(), queue));
-        return activity();
+        return connection().addConsumer(new Source(session.host(), queue));
     }
 
-    /** Call once for each {@link #onConsumerAdded} that has returned an activity. */
+    /** Call once for each {@link #onConsumerAdded} that has returned a meter. */
     public void onConsumerRemoved(String queue) {
         Source source = new Source(session.host(), queue);
         if (closed || formerSources.contains(source)) {
-            activity().removeSource(source);
+            connection().removeConsumer(source);
         } else {
             formerSources.add(source);
             if (formerSources.size() > MAX_FORMER_SOURCES) {
-                activity().removeSource(formerSources.removeFirst());
+                connection().removeConsumer(formerSources.removeFirst());
             }
         }
     }
 
-    private WorkerActivity activity() {
-        if (activity == null) {
-            activity = reserve.join(application);
+    private WorkerConnection connection() {
+        if (connection == null) {
+            connection = reserve.join(group);
         }
-        return activity;
+        return connection;
     }
 
     // ---- sends
@@ -272,7 +272,7 @@ public final class SessionLoans implements ConnectionDiskState.Lender {
                 .map(queue -> queue.holder().enclosing(Holder.Kind.USER)).distinct().toList();
         if (route.publisherCharges() != null) {
             owners = new ArrayList<>(owners);
-            owners.add(application.enclosing(Holder.Kind.USER));
+            owners.add(group.enclosing(Holder.Kind.USER));
         }
         boolean needsDisk = !alarms.hasDiskAlarm() && (route.isJournaled(persistent) || demand.chunkBytes() > 0);
         boolean atDiskShare = alarms.hasDiskShareAlarm() && !owners.isEmpty();
@@ -301,7 +301,7 @@ public final class SessionLoans implements ConnectionDiskState.Lender {
             return accountOf(OVERFLOW);
         }
         Account account = new Account(
-                reserve.open(activity(), new Borrower.Sender(this, key.producer, key.queueId),
+                reserve.open(new Borrower.Sender(connection(), session.application().name(), key.producer, key.queueId),
                         () -> storage.loop().execute(() -> onAvailable(key))));
         if (consumes) {
             account.borrower.markConsuming();
@@ -358,7 +358,7 @@ public final class SessionLoans implements ConnectionDiskState.Lender {
 
     private LoanRequest uploadOf(long bytes) {
         return new LoanRequest(bytes, List.of(new Loan(Medium.DISK, bytes)),
-                List.of(application.enclosing(Holder.Kind.USER)), false);
+                List.of(group.enclosing(Holder.Kind.USER)), false);
     }
 
     // ---- the end
@@ -380,9 +380,9 @@ public final class SessionLoans implements ConnectionDiskState.Lender {
 
     void close() {
         closeAccounts();
-        if (!closed && activity != null) {
-            formerSources.forEach(activity::removeSource);
-            reserve.leave(activity);
+        if (!closed && connection != null) {
+            formerSources.forEach(connection::removeConsumer);
+            reserve.leave(connection);
         }
         closed = true;
     }

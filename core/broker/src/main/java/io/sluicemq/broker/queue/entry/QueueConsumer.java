@@ -10,7 +10,7 @@ import io.sluicemq.api.message.Message;
 import io.sluicemq.api.message.MessageFilter;
 import io.sluicemq.base.LogSanitizer;
 import io.sluicemq.base.Loop;
-import io.sluicemq.base.loan.WorkerActivity;
+import io.sluicemq.base.loan.WorkerConnection;
 import io.sluicemq.base.resource.Share;
 import io.sluicemq.broker.observe.client.Intervention;
 import io.sluicemq.broker.observe.client.ObservedClient;
@@ -123,7 +123,7 @@ public class QueueConsumer {
     private @Nullable Owner owner;
 
     /** Null unless it belongs to a client, and its acknowledgements remove messages. */
-    private @Nullable WorkerActivity worker;
+    private WorkerConnection.@Nullable Meter worker;
 
     private int unsettled;
     /** The part of {@link #unsettled} that it holds until it is due. */
@@ -462,9 +462,9 @@ public class QueueConsumer {
         owner = session;
     }
 
-    /** Makes its deliveries count as credit of an application. Call before the consumer is passed to its queue. */
-    public void earnCreditFor(@Nullable WorkerActivity activity) {
-        worker = activity;
+    /** Makes its deliveries count as credit of a worker group. Call before the consumer is passed to its queue. */
+    public void earnCreditFor(WorkerConnection.@Nullable Meter meter) {
+        worker = meter;
     }
 
     public boolean isWorker() {
@@ -472,7 +472,7 @@ public class QueueConsumer {
     }
 
     /**
-     * Credits its application with a message that is about to leave the broker. Call before {@link #onSettled}.
+     * Credits its worker group with a message that is about to leave the broker. Call before {@link #onSettled}.
      *
      * @param repaidBytes the part of its space that has already repaid another loan
      */

@@ -6,18 +6,17 @@ import java.util.Arrays;
 import java.util.Comparator;
 import java.util.LinkedHashSet;
 import java.util.List;
+import java.util.Map;
 import java.util.Set;
+import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Turns the activity of one application into credit and repayments. Guarded by the {@link WorkerReserve}.
+ * Turns the activity of one {@link WorkerGroup} into credit and repayments. Guarded by the {@link WorkerReserve}.
  *
- * <p>A removal counts at once if the producers of its queue are blocked. Traffic through another queue frees nothing,
- * and would let any busy application grow a forgotten queue. Such removals count as far as the sources shrink. The others
- * count only after a <em>stall</em>, which shows that the consumers depend on a refused send, and only up to the backlog at
- * that time.
+ * <p>A removal counts at once if the producers of its queue are blocked. {@link SourceActivity} decides about the others.
  */
-final class ApplicationCredit {
+final class GroupCredit {
 
     /** Bounds the work of a repayment. The oldest of further debts pass to the user. */
     private static final int MAX_DEBTORS = 256;
@@ -34,19 +33,16 @@ final class ApplicationCredit {
     private long heldBytes;
     private long blockedBytes;
     private long unblockedBytes;
+    private long countedBytes;
     private final long[] freedBytes = new long[Medium.values().length];
 
     private long earnedBytes;
 
-    /** The recent removals from unblocked queues that have not counted, and how many bytes of them may count. */
+    /** The recent removals from unblocked queues that have not counted. */
     private long uncountedBytes;
-    private long countableBytes;
 
     /** The removals that repay nothing until the ceiling has ended, because they may have freed no space. */
     private final long[] withheldBytes = new long[Medium.values().length];
-
-    /** The {@link #blockedBytes} when the backlog was last measured; -1 if it has not been during this alarm. */
-    private long measuredBlockedBytes = -1;
 
     /** The recent removals that found nothing to repay, because an acknowledgement can overtake the send before it. */
     private final long[] surplusBytes = new long[Medium.values().length];
@@ -61,16 +57,16 @@ final class ApplicationCredit {
     private long sequence;
     private long chosenSequence;
 
-    /** The removed bytes at the latest check that found a waiting borrower, and at the latest stall; otherwise -1. */
+    /** The removed bytes at the latest check that found a waiting borrower; otherwise -1. */
     private long checkedProgress = -1;
-    private long stalledProgress = -1;
 
-    ApplicationCredit(WorkerReserve reserve, WorkerActivity activity, UserDebts user) {
+    GroupCredit(WorkerReserve reserve, WorkerActivity activity, UserDebts user) {
         this.reserve = reserve;
         this.activity = activity;
         this.user = user;
         // Earlier removals have made room for producers, so they repay nothing.
         blockedBytes = activity.blockedBytes();
+        countedBytes = activity.countedBytes();
         earnedBytes = Math.min(blockedBytes - activity.expiredBytes(), reserve.recentBytes());
         for (Medium medium : Medium.values()) {
             freedBytes[medium.ordinal()] = activity.freedBytes(medium);
@@ -81,12 +77,12 @@ final class ApplicationCredit {
     void settle() {
         heldBytes = activity.heldBytes(); // first, because a removal is reported before its delivery ends
         long blocked = activity.blockedBytes() - blockedBytes;
+        long counted = activity.countedBytes() - countedBytes;
         long unblocked = activity.unblockedBytes() - unblockedBytes;
         blockedBytes += blocked;
         unblockedBytes += unblocked;
-        long counted = Math.min(uncountedBytes + unblocked, countableBytes);
-        countableBytes -= counted;
-        uncountedBytes = Math.min(uncountedBytes + unblocked - counted, reserve.recentBytes());
+        countedBytes += counted;
+        uncountedBytes = Math.clamp(uncountedBytes + unblocked - counted, 0, reserve.recentBytes());
         earnedBytes += blocked + counted;
         for (Medium medium : Medium.values()) {
             int index = medium.ordinal();
@@ -103,21 +99,8 @@ final class ApplicationCredit {
         }
     }
 
-    /** Lets the removals count by which the sources have shrunk since the first loan or refusal. Visits every source. */
-    void measureBacklog() {
-        if (measuredBlockedBytes >= 0) {
-            long shrinkage = activity.takeShrinkage();
-            long blocked = activity.blockedBytes();
-            countableBytes = Math.max(countableBytes, shrinkage - (blocked - measuredBlockedBytes));
-            measuredBlockedBytes = blocked;
-        }
-    }
-
     void onRequest() {
-        if (measuredBlockedBytes < 0) {
-            activity.markBacklog();
-            measuredBlockedBytes = activity.blockedBytes();
-        }
+        activity.startMeasuring(reserve.recentBytes());
         settle();
     }
 
@@ -135,7 +118,11 @@ final class ApplicationCredit {
             return 0;
         }
         long rest = bytes;
-        for (Borrower each : debtors.stream().sorted(Borrower.repaymentOrder(medium)).toList()) {
+        List<Borrower> ordered = debtors.stream().sorted(Borrower.repaymentOrder(medium)).toList();
+        for (Borrower each : ordered) {
+            rest = each.repayFromOwnRemovals(medium, rest);
+        }
+        for (Borrower each : ordered) {
             rest = each.repay(medium, rest);
         }
         debtors.removeIf(each -> !each.hasDebt());
@@ -160,39 +147,35 @@ final class ApplicationCredit {
         long progress = blockedBytes + unblockedBytes;
         long previous = checkedProgress;
         checkedProgress = mayStall() ? progress : -1;
-        if (checkedProgress < 0 || previous != progress) {
-            return checkedProgress >= 0;
+        if (checkedProgress < 0) {
+            return false;
         }
-        long backlogBytes = activity.backlogBytes(false);
-        if (backlogBytes > 0) {
-            countableBytes = uncountedBytes + backlogBytes;
+        if (activity.checkStalls(previous >= 0)) {
             settle();
-        }
-        if (backlogBytes > 0 || activity.backlogBytes(true) > 0) {
             stalled = true;
-            if (stalledProgress != progress) {
-                stalledProgress = progress;
-                borrowers.forEach(Borrower::coverAwaited);
-            }
             for (int i = 0; i < surplusBytes.length; i++) {
                 withheldBytes[i] += surplusBytes[i];
                 surplusBytes[i] = 0;
             }
             settle();
-            return chooseBorrower();
+            return chooseBorrower() || previous != progress;
         }
-        checkedProgress = -1;
-        return false;
+        checkedProgress = previous == progress ? -1 : progress;
+        return checkedProgress >= 0;
     }
 
     /**
      * Opens the spare pool to the borrower whose wait began last, and returns false if none can use it. A send that follows
      * a confirm belongs to the job that is nearest to its end, and the producers were blocked before the workers resumed.
+     * The names with the fewest waiting borrowers come first, so that a worker need not wait for a trial of every flood.
      */
     private boolean chooseBorrower() {
         List<Borrower> waiting = borrowers.stream().filter(each -> each.isWaiting() && each.mayBeWorker())
                 .sorted(Comparator.comparingLong(Borrower::rank).reversed()).toList();
-        for (Borrower each : waiting) {
+        Map<String, Long> counts =
+                waiting.stream().collect(Collectors.groupingBy(Borrower::application, Collectors.counting()));
+        for (Borrower each : waiting.stream().sorted(Comparator.comparing(one -> counts.get(one.application())))
+                .toList()) {
             chosen = each;
             chosenIsLatest = each == waiting.getFirst() && each.rank() > chosenSequence;
             if (each.canContinue()) {
@@ -207,7 +190,9 @@ final class ApplicationCredit {
 
     /** The other borrowers leave a part of the pool for those that begin to wait later. */
     boolean fitsSpare(Borrower borrower, Loan loan) {
-        return isChosen(borrower) && borrower.debt(loan.medium()).fits(Debt.Pool.SPARE, loan.bytes(), !chosenIsLatest);
+        Debt debt = borrower.debt(loan.medium());
+        return isChosen(borrower) && borrower.mayBeWorker() && debt.fits(Debt.Pool.SPARE, loan.bytes(),
+                borrower.consumes(), chosenIsLatest ? 0 : debt.groupBytes(Debt.Pool.SPARE) / 2);
     }
 
     boolean isChosen(Borrower borrower) {
@@ -224,7 +209,7 @@ final class ApplicationCredit {
         chosen = chosen == borrower ? null : chosen;
     }
 
-    /** Whether a borrower waits, and the application has received anything. */
+    /** Whether a borrower waits, and the group has received anything. */
     boolean mayStall() {
         return heldBytes + blockedBytes + unblockedBytes > 0 && borrowers.stream().anyMatch(Borrower::isWaiting);
     }
@@ -241,13 +226,10 @@ final class ApplicationCredit {
     /** Forgets an alarm that has ended. */
     void reset() {
         earnedBytes = 0;
-        countableBytes = 0;
-        measuredBlockedBytes = -1;
         stalled = false;
         chosen = null;
         Arrays.fill(surplusBytes, 0);
         checkedProgress = -1;
-        stalledProgress = -1;
         borrowers.forEach(Borrower::reset);
     }
 
@@ -260,7 +242,7 @@ final class ApplicationCredit {
     }
 
     Holder holder() {
-        return activity.application();
+        return activity.holder();
     }
 
     UserDebts user() {
