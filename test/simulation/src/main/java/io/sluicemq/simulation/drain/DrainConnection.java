@@ -44,7 +44,7 @@ final class DrainConnection implements SessionListener {
         this.flow = flow;
         this.consumes = consumes;
         SessionSpec spec = new SessionSpec(identity.virtualHost(), UserPrincipal.named(identity.user(), UserAccess.ALL),
-                name, "test", "test", "", false, this, identity.application());
+                identity.host() + ":1 -> broker " + name, "test", "test", "", false, this, identity.application());
         loop.execute(() -> node.engine.connect(spec, loop, expect(opened -> {
             session = opened;
             scheduleRead();

@@ -57,6 +57,10 @@ final class DrainLedger {
         return expected.getOrDefault(queue, Set.of()).size();
     }
 
+    boolean expectsOlder(String queue, long id) {
+        return expected.getOrDefault(queue, Set.of()).stream().anyMatch(each -> each < id);
+    }
+
     /** Returns true once for each copy, and twice for those of every third job. */
     boolean startRetry(String queue, long id) {
         progress++;

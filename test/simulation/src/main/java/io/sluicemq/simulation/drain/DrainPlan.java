@@ -1,6 +1,7 @@
 package io.sluicemq.simulation.drain;
 
 import java.util.List;
+import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -10,7 +11,12 @@ import org.jspecify.annotations.Nullable;
  * @param restarts whether a broker crashes when it is full, or while it drains
  * @param fansOut whether one producer fills the queues of each tenant through a fanout exchange
  */
-record DrainPlan(int brokers, int loops, int memoryBytes, boolean restarts, boolean fansOut, List<Tenant> tenants) {
+record DrainPlan(int brokers, int loops, int memoryBytes, boolean restarts, boolean fansOut, List<Tenant> tenants,
+        Set<Habit> habits) {
+
+    DrainPlan(int brokers, int loops, int memoryBytes, boolean restarts, boolean fansOut, List<Tenant> tenants) {
+        this(brokers, loops, memoryBytes, restarts, fansOut, tenants, Set.of());
+    }
 
     static final int LARGEST_STORED_SEND_BYTES = DrainSimulation.JOURNAL_CAPACITY_BYTES / 100;
 
@@ -96,7 +102,22 @@ record DrainPlan(int brokers, int loops, int memoryBytes, boolean restarts, bool
         REDELIVERY
     }
 
-    record Identity(String virtualHost, String user, String application) {}
+    /** @param host the source address of its connections */
+    record Identity(String virtualHost, String user, String application, String host) {
+
+        /** Describes an application on a host of its own. */
+        Identity(String virtualHost, String user, String application) {
+            this(virtualHost, user, application, application);
+        }
+    }
+
+    /** How all clients of a run behave. */
+    enum Habit {
+        /** Each connection of a worker has a name of its own, and all clients share a host. */
+        SEVERAL_NAMES,
+        /** The producers that were blocked last keep sending until the workers have processed all earlier jobs. */
+        PRODUCERS_NEVER_STOP
+    }
 
     /** @param maxBytes the producers stop here, unless the broker blocks them earlier */
     record Tenant(Identity owner, Limit limit, int jobBytes, long maxBytes, Flow flow, List<Stage> stages) {

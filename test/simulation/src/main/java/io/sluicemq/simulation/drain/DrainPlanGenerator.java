@@ -3,6 +3,7 @@ package io.sluicemq.simulation.drain;
 import static io.sluicemq.simulation.SimulationProfile.oneOf;
 
 import io.sluicemq.simulation.drain.DrainPlan.Flow;
+import io.sluicemq.simulation.drain.DrainPlan.Habit;
 import io.sluicemq.simulation.drain.DrainPlan.Identity;
 import io.sluicemq.simulation.drain.DrainPlan.Limit;
 import io.sluicemq.simulation.drain.DrainPlan.Output;
@@ -15,7 +16,9 @@ import io.sluicemq.simulation.drain.DrainPlan.Tenant;
 import io.sluicemq.simulation.drain.DrainPlan.Workers;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Set;
 import java.util.random.RandomGenerator;
+import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
 /** Draws a {@link DrainPlan}. Each run uses a random subset of the features (swarm testing). */
@@ -60,7 +63,13 @@ final class DrainPlanGenerator {
                 tenants.add(tenant(i, limit, i > 0 && random.nextBoolean(), i < count - 1 && random.nextBoolean()));
             }
         }
-        return new DrainPlan(brokers, random.nextInt(1, 4), memoryBytes, random.nextInt(3) == 0, fansOut, tenants);
+        return new DrainPlan(brokers, random.nextInt(1, 4), memoryBytes, random.nextInt(3) == 0, fansOut, tenants,
+                habits());
+    }
+
+    private Set<Habit> habits() {
+        return Stream.of(Habit.values()).filter(habit -> random.nextInt(habit == Habit.SEVERAL_NAMES ? 2 : 5) == 0)
+                .collect(Collectors.toSet());
     }
 
     private Tenant tenant(int index, Limit limit, boolean forgotten, boolean stopsEarly) {

@@ -13,6 +13,7 @@ import io.sluicemq.simulation.InvariantViolationError;
 import io.sluicemq.simulation.LivenessPhase;
 import io.sluicemq.simulation.SimulationProfile;
 import io.sluicemq.simulation.drain.DrainPlan.Flow;
+import io.sluicemq.simulation.drain.DrainPlan.Habit;
 import io.sluicemq.simulation.drain.DrainPlan.Identity;
 import io.sluicemq.simulation.drain.DrainPlan.Limit;
 import io.sluicemq.simulation.drain.DrainPlan.Output;
@@ -82,6 +83,7 @@ public final class DrainSimulation extends SimulatedBrokers {
     private final List<DrainWorker> workers = new ArrayList<>();
     private final Map<List<Object>, DrainConnection> sharedConnections = new HashMap<>();
     private final Set<String> observed = new TreeSet<>();
+    private List<OutsideProducer> blockedProducers = List.of();
     private Phase phase = Phase.FILL;
     private boolean runsScripts;
     private long steps;
@@ -125,6 +127,10 @@ public final class DrainSimulation extends SimulatedBrokers {
         start();
         connectWorkers();
         plan.tenants().forEach(this::fill);
+        plan.habits().forEach(habit -> observed.add(habit.name()));
+        if (plan.habits().contains(Habit.PRODUCERS_NEVER_STOP)) {
+            workBesideProducers();
+        }
         producers.forEach(OutsideProducer::stop);
         if (plan.restarts()) {
             if (random.nextBoolean()) {
@@ -224,7 +230,8 @@ public final class DrainSimulation extends SimulatedBrokers {
 
     private void fill(Tenant tenant) {
         Identity owner = tenant.owner();
-        Identity identity = pick(List.of(owner, new Identity(owner.virtualHost(), owner.user(), "producer")));
+        Identity drawn = pick(List.of(owner, new Identity(owner.virtualHost(), owner.user(), "producer")));
+        Identity identity = withHabits(drawn, drawn.application());
         List<OutsideProducer> own = plan.fansOut()
                 ? List.of(new OutsideProducer(nodes.getFirst(), tenant, tenant.filledQueues(), identity, ledger))
                 : tenant.stages().stream().filter(Stage::filled)
@@ -243,6 +250,7 @@ public final class DrainSimulation extends SimulatedBrokers {
         }
         if (bytes < tenant.maxBytes()) {
             observed.add("blocked by " + tenant.limit());
+            blockedProducers = own;
         }
         if (runsScripts && tenant.limit() != Limit.LENGTH) {
             runScripts(tenant, identity);
@@ -259,6 +267,23 @@ public final class DrainSimulation extends SimulatedBrokers {
             IntStream.range(0, 10).forEach(_ -> step());
         }
         observed.add("script");
+    }
+
+    private void workBesideProducers() {
+        long firstNewId = ledger.nextId();
+        enter(Phase.DRAIN);
+        liveness.await(ledger.expectedCopies(), ledger::progress, () -> {
+            blockedProducers.forEach(OutsideProducer::publish);
+            return plan.stages().stream().filter(this::mustDrain).map(Stage::queue)
+                    .filter(queue -> ledger.expectsOlder(queue, firstNewId)).findFirst()
+                    .map(queue -> queue + " beside its producers").orElse(null);
+        });
+    }
+
+    private Identity withHabits(Identity identity, String name) {
+        return plan.habits().contains(Habit.SEVERAL_NAMES)
+                ? new Identity(identity.virtualHost(), identity.user(), name, "host")
+                : identity;
     }
 
     private void restart() {
@@ -291,11 +316,12 @@ public final class DrainSimulation extends SimulatedBrokers {
 
     private DrainWorker newWorker(Stage stage) {
         SimulatedNode node = nodes.get(stage.broker());
-        Identity identity = stage.workers().identity();
+        Identity identity = withHabits(stage.workers().identity(), "writer");
         Output output = stage.output();
         Flow flow = output == null ? Flow.READ_PAUSE : output.flow();
         DrainConnection consuming =
-                new DrainConnection(node, identity, "worker " + workers.size() + " of " + stage.queue(), flow, true);
+                new DrainConnection(node, withHabits(identity, "reader " + workers.size()),
+                        "worker " + workers.size() + " of " + stage.queue(), flow, true);
         DrainSender sender = output == null ? null : new DrainSender(switch (output.connection()) {
             case SAME -> consuming;
             case OWN ->

@@ -79,7 +79,8 @@ class DrainSimulationTest {
         Map<String, Long> events = new TreeMap<>();
         LongStream.rangeClosed(1, 20).forEach(seed -> assertThat(DrainSimulation.run(seed, events)).isNull());
         assertThat(events).containsKeys("blocked by DISK", "blocked by MEMORY", "blocked by ADDRESS",
-                "blocked by LENGTH", "blocked by VIRTUAL_HOST", "restart", "link");
+                "blocked by LENGTH", "blocked by VIRTUAL_HOST", "restart", "link", "SEVERAL_NAMES",
+                "PRODUCERS_NEVER_STOP");
     }
 
     private static void assertDrains(int memoryMebibytes, Tenant... tenants) {
