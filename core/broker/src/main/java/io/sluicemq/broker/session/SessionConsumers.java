@@ -38,6 +38,9 @@ public final class SessionConsumers implements ConsumerOperations {
     /** Unwritten replies are charged in whole blocks, so that a client that reads them never takes the ledger's lock. */
     private static final long REPLY_BLOCK_BYTES = 64 << 10;
 
+    /** The block while the loop has many unwritten replies, because a full one for each connection would not fit the heap. */
+    private static final long SMALL_REPLY_BLOCK_BYTES = 4 << 10;
+
     private final ServerSession session;
     private final VirtualHost host;
     private final LoopMemoryTracker memory;
@@ -48,6 +51,7 @@ public final class SessionConsumers implements ConsumerOperations {
     private final Set<ConsumerProxy> consumers = new HashSet<>();
     private final Set<DirectReplyAddress> replyAddresses = new HashSet<>();
     private long unwrittenReplyBytes;
+    private long chargedReplyBytes;
     private int unsettledGets;
     /** The consumers and gets that are subscribed or hold deliveries, with their queues. */
     private final Map<QueueConsumer, QueueProxy> receivers = new LinkedHashMap<>(0);
@@ -343,18 +347,28 @@ public final class SessionConsumers implements ConsumerOperations {
         return unwrittenReplyBytes;
     }
 
-    boolean exceedsReplyShare() {
-        return unwrittenReplyBytes >= REPLY_BLOCK_BYTES
-                && !session.share(Resource.UNACKNOWLEDGED_MEMORY).fits(REPLY_BLOCK_BYTES);
+    private boolean hasManyUnwrittenReplies() {
+        return registry.unwrittenReplyBytes() > memory.unsharedReplyBytes();
+    }
+
+    /** Returns whether a further reply of this size needs the connection's share, which has no room for it. */
+    boolean exceedsReplyShare(int bytes) {
+        boolean needsShare = hasManyUnwrittenReplies()
+                ? unwrittenReplyBytes + bytes >= SMALL_REPLY_BLOCK_BYTES
+                : unwrittenReplyBytes >= REPLY_BLOCK_BYTES;
+        return needsShare && !session.share(Resource.UNACKNOWLEDGED_MEMORY).fits(REPLY_BLOCK_BYTES);
     }
 
     /** Adjusts the bytes of direct replies not yet written to the socket. */
     void unwrittenReplies(long deltaBytes) {
         long before = unwrittenReplyBytes;
         unwrittenReplyBytes += deltaBytes;
-        long blocks = unwrittenReplyBytes / REPLY_BLOCK_BYTES - before / REPLY_BLOCK_BYTES;
-        if (blocks != 0) {
-            session.share(Resource.UNACKNOWLEDGED_MEMORY).acquire(blocks * REPLY_BLOCK_BYTES);
+        registry.addUnwrittenReplyBytes(deltaBytes);
+        long block = hasManyUnwrittenReplies() ? SMALL_REPLY_BLOCK_BYTES : REPLY_BLOCK_BYTES;
+        long growth = unwrittenReplyBytes / block * block - chargedReplyBytes;
+        if (growth != 0) {
+            chargedReplyBytes += growth;
+            session.share(Resource.UNACKNOWLEDGED_MEMORY).acquire(growth);
         }
         memory.adjust(
                 deltaBytes, MemoryBudget.largePart(unwrittenReplyBytes) - MemoryBudget.largePart(before));

@@ -55,6 +55,7 @@ public final class SessionRegistry {
     private final Set<ServerSession> sessions = new LinkedHashSet<>();
     private final Map<String, DirectReplyAddress> replyAddresses = new HashMap<>();
     private final MessageRouter<QueueProxy> router = new MessageRouter<>();
+    private long unwrittenReplyBytes;
 
     /** The registries of all loops, by loop index. */
     private final SessionRegistry[] peers;
@@ -87,6 +88,15 @@ public final class SessionRegistry {
 
     Map<String, DirectReplyAddress> replyAddresses() {
         return replyAddresses;
+    }
+
+    /** Returns the direct replies that wait for the sockets of this loop, in bytes. */
+    long unwrittenReplyBytes() {
+        return unwrittenReplyBytes;
+    }
+
+    void addUnwrittenReplyBytes(long deltaBytes) {
+        unwrittenReplyBytes += deltaBytes;
     }
 
     MessageRouter<QueueProxy> router() {

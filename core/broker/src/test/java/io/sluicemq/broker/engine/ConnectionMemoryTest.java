@@ -152,6 +152,28 @@ class ConnectionMemoryTest {
     }
 
     @Test
+    void shouldBoundTheFirstDirectRepliesOfManyConnections() {
+        JournaledTestBroker small = JournaledTestBroker.open(new JournaledTestBroker.Setup(1).withMemory(8 << 20));
+        TestClient server = small.connect(0);
+
+        for (int i = 0; i < 200; i++) {
+            reply(small, server, 50_000);
+        }
+
+        assertThat(small.messageBytes()).isLessThan(5 << 20);
+        assertThat(reply(small, server, 100)).as("a small reply").hasSize(1);
+    }
+
+    /** Returns what a new caller receives, which does not read it. */
+    private static List<Delivery> reply(TestBroker target, TestClient server, int bytes) {
+        TestClient caller = target.connect(0);
+        TestConsumer replies = new TestConsumer(caller);
+        var address = caller.loop.call(() -> caller.client.consumers().openReplyAddress(replies));
+        server.publishes(TestBroker.message("", address.name(), "x".repeat(bytes)));
+        return replies.deliveries;
+    }
+
+    @Test
     void shouldChargeTheDeliveryCountsOfPagedMessages() {
         assertThat(pagedBytesAfter(Delivery.Outcome.REQUEUED) - pagedBytesAfter(Delivery.Outcome.RELEASED))
                 .isBetween(1L, 199L); // less than a byte for each count, because most of them are in index blocks

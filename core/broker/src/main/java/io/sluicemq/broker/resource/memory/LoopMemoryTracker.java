@@ -282,6 +282,11 @@ public final class LoopMemoryTracker {
         return Math.min(share, MAX_RESIDENT_BYTES);
     }
 
+    /** The unwritten direct replies up to which this loop accepts a connection's first ones regardless of its share. */
+    public long unsharedReplyBytes() {
+        return budget.perLoop(budget.limits().unsentSmallBytes() / 4);
+    }
+
     /** The bytes that this loop's readers of chunked bodies may hold together. */
     public long maxChunkReadBytes() {
         return Math.min(MAX_RESIDENT_BYTES, budget.perLoop(budget.limits().chunkReadBytes()));
