@@ -8,8 +8,12 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.sluicemq.harness.BrokerProcess;
 import io.sluicemq.harness.JmsLibrary;
+import io.sluicemq.harness.RawAmqp091Client;
 import io.sluicemq.harness.RawMqttClient;
+import io.sluicemq.protocol.amqp091.codec.RawArguments;
+import io.sluicemq.protocol.amqp091.codec.RawFrame;
 import io.sluicemq.protocol.amqp091.codec.RawFrames;
+import io.sluicemq.testkit.ShortWait;
 import io.sluicemq.testkit.TestDeadline;
 import jakarta.jms.Connection;
 import jakarta.jms.Destination;
@@ -17,11 +21,19 @@ import jakarta.jms.MessageConsumer;
 import jakarta.jms.MessageProducer;
 import jakarta.jms.Session;
 import jakarta.jms.TextMessage;
+import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.net.Socket;
+import java.nio.ByteBuffer;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Random;
+import java.util.concurrent.Callable;
+import java.util.concurrent.ExecutorService;
+import java.util.concurrent.Executors;
+import java.util.concurrent.Future;
+import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.IntFunction;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.Tag;
@@ -33,7 +45,10 @@ import org.junit.jupiter.params.provider.ValueSource;
 class CrowdMemoryTest {
 
     private static final int HEAP_MEBIBYTES = 256;
+    /** The heap without its reserve, which the budgets may fill together. */
+    private static final int PLANNED_MEBIBYTES = 222;
     private static final int CROWD = 2500;
+    private static final int QOS_1 = 2;
     private static final int QOS_1_RETAINED = 3;
 
     /** @param container the memory of the whole process, which sizes direct memory and the kernel's send queues */
@@ -53,11 +68,8 @@ class CrowdMemoryTest {
 
     /** Connects all devices, which then subscribe at once, and read nothing after their SUBACK. */
     private static void subscribe(ExhaustedBroker broker, StalledSockets devices, int count, IntFunction<String> filter)
-            throws IOException {
-        List<Socket> sockets = new ArrayList<>();
-        for (int i = 0; i < count; i++) {
-            sockets.add(openMqtt(broker, devices, i, true));
-        }
+            throws Exception {
+        List<Socket> sockets = inParallel(count, i -> openMqtt(broker, devices, i, true));
         for (int i = 0; i < count; i++) {
             sockets.get(i).getOutputStream().write(RawMqttClient.encode(0x82, 1, filter.apply(i), (byte) 0));
         }
@@ -76,9 +88,11 @@ class CrowdMemoryTest {
         broker.process().restart();
     }
 
-    private static void assertLiveHeapBelow(ExhaustedBroker broker, long mebibytes) throws IOException {
+    /** Returns its size in MiB. */
+    private static long assertLiveHeapBelow(ExhaustedBroker broker, long mebibytes) throws IOException {
         long live = broker.process().liveHeapBytes() >> 20;
         assertThat(live).as("the live heap in MiB").isLessThan(mebibytes);
+        return live;
     }
 
     private static void assertNobodyWasClosed(ExhaustedBroker broker) throws IOException {
@@ -130,6 +144,7 @@ class CrowdMemoryTest {
 
             assertServedBesideStalledSubscribers(broker, 100_000);
 
+            assertLiveHeapBelow(broker, 100);
             for (JmsLibrary library : JmsLibrary.values()) {
                 assertReceivesIntact(broker, library);
             }
@@ -154,6 +169,7 @@ class CrowdMemoryTest {
 
             assertServedBesideStalledSubscribers(broker, bytes);
 
+            assertLiveHeapBelow(broker, 100);
             assertNobodyWasClosed(broker);
         }
     }
@@ -169,7 +185,6 @@ class CrowdMemoryTest {
         }
         broker.assertServed(GREEDY, "/");
         broker.assertServed(BYSTANDER, "/");
-        assertLiveHeapBelow(broker, 100);
     }
 
     private static void assertReceivesIntact(ExhaustedBroker broker, JmsLibrary library) throws Exception {
@@ -197,11 +212,189 @@ class CrowdMemoryTest {
         }
     }
 
+    /** Each session's queue reads its own copy of the messages. */
+    @ParameterizedTest
+    @Tag("extended")
+    @ValueSource(ints = {12_000, 60_000, 120_000, 600_000})
+    void shouldBoundTheBacklogsOfSessionsThatReturnAndStall(int bytes) throws Exception {
+        try (ExhaustedBroker broker = start("512m"); StalledSockets devices = new StalledSockets()) {
+            inParallel(CROWD, i -> {
+                try (RawMqttClient device = new RawMqttClient(broker.port(), 4, TestDeadline.DURATION)) {
+                    device.connect("device" + i, false, "", null, GREEDY, GREEDY);
+                    device.subscribe("news", 1, "");
+                    device.disconnect();
+                    return i;
+                }
+            });
+            try (RawMqttClient publisher = connect(broker, "publisher")) {
+                for (int sent = 0; sent < 240_000; sent += bytes) {
+                    publisher.publish("news", QOS_1, 1, "", new byte[bytes]);
+                    publisher.expect(RawMqttClient.PUBACK);
+                }
+            }
+            broker.process().restart();
+
+            inParallel(CROWD, i -> openMqtt(broker, devices, i, false));
+
+            assertLiveHeapBounded(broker);
+        }
+    }
+
+    @Test
+    @Tag("extended")
+    void shouldBoundTheSubscriptionsOfSessions() throws Exception {
+        try (ExhaustedBroker broker = start("8g"); StalledSockets devices = new StalledSockets()) {
+            retainAndRestart(broker, 1, 10);
+            List<Socket> sockets = inParallel(CROWD, i -> openMqtt(broker, devices, i, false));
+
+            for (int round = 0; round < 20; round++) {
+                for (int i = 0; i < CROWD; i++) {
+                    write(sockets.get(i), packet(0x82, 1, i + "/" + round + "/" + "x".repeat(3000), (byte) 1));
+                }
+            }
+
+            assertLiveHeapBounded(broker);
+        }
+    }
+
+    @Test
+    @Tag("extended")
+    void shouldBoundTheChannelsAndConsumersOfConnections() throws Exception {
+        try (ExhaustedBroker broker = start("8g"); StalledSockets clients = new StalledSockets()) {
+            List<Socket> sockets = inParallel(CROWD, _ -> openAmqp091(broker, clients));
+            ByteArrayOutputStream requests = new ByteArrayOutputStream();
+            requests.writeBytes(RawFrames.queueDeclare(1, "q", _ -> {}, false, true, false, false, true));
+            for (int channel = 2; channel < 100; channel++) {
+                requests.writeBytes(RawFrames.channelOpen(channel));
+                requests.writeBytes(RawFrames.consume(channel, "q", "t", _ -> {}, false, false, false, true));
+            }
+
+            for (Socket socket : sockets) {
+                socket.getOutputStream().write(requests.toByteArray());
+            }
+
+            assertLiveHeapBounded(broker);
+        }
+    }
+
+    @ParameterizedTest
+    @Tag("extended")
+    @ValueSource(strings = {"incomplete", "blocked", "uncommitted", "accepted"})
+    void shouldBoundTheMessagesOfProducers(String state) throws Exception {
+        try (ExhaustedBroker broker = ExhaustedBroker.start(builder("8g"), """
+                address-settings:
+                  - {match: blocked, max-size-messages: 1, address-full-policy: block}
+                """); StalledSockets producers = new StalledSockets()) {
+            List<Socket> sockets = inParallel(CROWD,
+                    _ -> openStomp(broker, producers, state.equals("uncommitted") ? "BEGIN\ntransaction:t\n\n\0" : ""));
+
+            for (int i = 0; i < CROWD; i++) {
+                write(sockets.get(i), "SEND\ndestination:/queue/" + state + (state.equals("accepted") ? i : "")
+                        + (state.equals("uncommitted") ? "\ntransaction:t" : "") + "\ncontent-length:120000\n\n"
+                        + "x".repeat(120_000) + (state.equals("incomplete") ? "" : "\0"));
+            }
+
+            assertLiveHeapBounded(broker);
+        }
+    }
+
+    @Test
+    @Tag("extended")
+    void shouldBoundTheMessagesThatConsumersDoNotAcknowledge() throws Exception {
+        try (ExhaustedBroker broker = start("8g"); StalledSockets consumers = new StalledSockets()) {
+            inParallel(CROWD, i -> {
+                Socket socket = openAmqp091(broker, consumers);
+                socket.getOutputStream().write(RawFrames.join(
+                        RawFrames.queueDeclare(1, "q" + i, _ -> {}, false, true, false, false, true),
+                        RawFrames.queueBind(1, "q" + i, "amq.fanout", "", true, _ -> {}),
+                        RawFrames.consume(1, "q" + i, "consuming", _ -> {}, false, false, false, false)));
+                StalledSockets.readThrough(socket, "consuming");
+                return socket;
+            });
+            Socket publisher = openAmqp091(broker, consumers);
+
+            for (int i = 0; i < 1000; i++) {
+                publisher.getOutputStream().write(RawFrames.join(RawFrames.publish(1, "amq.fanout", "", false, false),
+                        RawFrames.header(1, 0, RawFrames.persistent())));
+            }
+
+            assertLiveHeapBounded(broker);
+        }
+    }
+
+    @ParameterizedTest
+    @Tag("extended")
+    @ValueSource(ints = {60_000, 120_000})
+    void shouldBoundTheDirectRepliesThatCallersDoNotRead(int bytes) throws Exception {
+        try (ExhaustedBroker broker = start("512m"); StalledSockets callers = new StalledSockets();
+                RawAmqp091Client server = RawAmqp091Client.withChannel(broker.port()).queue(1, "rpc")) {
+            byte[] replyTo = new RawArguments().shortInt(0x0200).shortString("amq.rabbitmq.reply-to").toBytes();
+            server.send(RawFrames.consume(1, "rpc", "t", _ -> {}, false, true, false, true));
+            List<String> addresses = new ArrayList<>();
+            for (int i = 0; i < CROWD; i++) {
+                openAmqp091(broker, callers).getOutputStream().write(RawFrames.join(
+                        RawFrames.consume(1, "amq.rabbitmq.reply-to", "t", _ -> {}, false, true, false, true),
+                        RawFrames.publish(1, "", "rpc", false, false), RawFrames.header(1, 0, replyTo)));
+                server.skipTo(1, 60, 60);
+                addresses.add(RawFrame.shortString(ByteBuffer.wrap(server.readRaw().payload()).position(14)));
+            }
+
+            for (int round = 0; round < 2; round++) {
+                for (String address : addresses) {
+                    server.send(RawFrames.message(1, "", address, new byte[bytes], 131_000));
+                }
+            }
+            server.depth(1, "rpc");
+
+            assertLiveHeapBounded(broker);
+        }
+    }
+
+    /** Observes the heap until it has stopped growing, and then serves another user. */
+    private static void assertLiveHeapBounded(ExhaustedBroker broker) throws Exception {
+        AtomicLong peak = new AtomicLong();
+        ExhaustedBroker.eventually().pollInterval(Duration.ofSeconds(1)).during(ShortWait.of(Duration.ofSeconds(5)))
+                .until(() -> {
+                    long live = assertLiveHeapBelow(broker, PLANNED_MEBIBYTES);
+                    return live <= peak.getAndAccumulate(live, Math::max) + 1;
+                });
+        broker.assertServed(BYSTANDER, "/");
+        assertLiveHeapBelow(broker, PLANNED_MEBIBYTES);
+        assertThat(broker.process().log()).noneMatch(line -> line.contains("OutOfMemory"));
+        assertThat(broker.process().failedTasks()).isZero();
+    }
+
+    private interface Client<T> {
+        T run(int number) throws Exception;
+    }
+
+    /** Lets the clients share the broker's round trips and syncs. */
+    private static <T> List<T> inParallel(int count, Client<T> client) throws Exception {
+        List<T> results = new ArrayList<>();
+        try (ExecutorService threads = Executors.newFixedThreadPool(32)) {
+            for (Future<T> each : threads.invokeAll(
+                    IntStream.range(0, count).<Callable<T>>mapToObj(i -> () -> client.run(i)).toList())) {
+                results.add(each.resultNow());
+            }
+        }
+        return results;
+    }
+
+    private static void write(Socket socket, String bytes) throws IOException {
+        socket.getOutputStream().write(bytes.getBytes(ISO_8859_1));
+    }
+
     private static Socket openMqtt(ExhaustedBroker broker, StalledSockets crowd, int device, boolean clean)
             throws IOException {
         Socket socket = crowd.open(broker.port(),
                 packet(0x10, "MQTT", (byte) 4, (byte) (clean ? 0xC2 : 0xC0), 0, "device" + device, GREEDY, GREEDY));
         assertThat(socket.getInputStream().readNBytes(4)).as("CONNACK").startsWith(0x20, 2).endsWith(0);
+        return socket;
+    }
+
+    private static Socket openStomp(ExhaustedBroker broker, StalledSockets crowd, String frames) throws IOException {
+        Socket socket = crowd.open(broker.port(), "CONNECT\nlogin:greedy\npasscode:greedy\n\n\0" + frames);
+        StalledSockets.readThrough(socket, "CONNECTED");
         return socket;
     }
 
