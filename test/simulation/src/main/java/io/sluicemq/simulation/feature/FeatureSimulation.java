@@ -14,6 +14,7 @@ import io.sluicemq.broker.settings.AddressSettings;
 import io.sluicemq.broker.settings.SlowConsumerTopicRules;
 import io.sluicemq.simulation.SimulatedBroker;
 import io.sluicemq.simulation.SimulationProfile;
+import io.sluicemq.simulation.feature.FailingBacklogScenario.Failure;
 import io.sluicemq.store.sim.SimulatedDisk;
 import io.sluicemq.store.sim.SimulatedDisk.Loss;
 import java.io.IOException;
@@ -72,7 +73,8 @@ public final class FeatureSimulation {
                 new XaWorkload(this), new LastValueWorkload(this), new DuplicateIdWorkload(this),
                 new DeferralWorkload(this), new ConsumerTimeoutWorkload(this), new SpoolWorkload(this),
                 new MessageOperationWorkload(this), new AddressWorkload(this), new RateLimitWorkload(this),
-                new StreamWorkload(this), new DelayWorkload(this), new FairWorkload(this), policies);
+                new StreamWorkload(this), new DelayWorkload(this), new FairWorkload(this),
+                new FailingKeyWorkload(this), policies);
     }
 
     /** Runs consecutive seeds, prints each failure and the counts, and returns whether all seeds passed. */
@@ -113,9 +115,19 @@ public final class FeatureSimulation {
             crash();
             verify();
             checkNothingRetained();
+            failBacklog();
         } catch (RuntimeException | AssertionError e) {
             throw new AssertionError("FAILED: seed " + seed + ", step " + step + ": " + rootCause(e) + "\n  " + profile
                     + "\n  repeat with: test/run simulate --features --seed " + seed + " --steps " + steps, e);
+        }
+    }
+
+    /** Only two of ten seeds do this, because it takes about as long as the rest of a run. */
+    private void failBacklog() {
+        Failure[] failures = Failure.values();
+        int turn = Math.floorMod(seed - 1, 10);
+        if (turn < failures.length) {
+            new FailingBacklogScenario(failures[turn], profile, random).run();
         }
     }
 
