@@ -21,6 +21,7 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.function.Supplier;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
@@ -28,6 +29,7 @@ import org.junit.jupiter.params.provider.EnumSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** Every limit holds 200 jobs, of which any key may have 160. */
+@Tag("full")
 class FairQueueLimitsTest {
     private static final String BODY = "x".repeat(100);
     private static final long JOB_BYTES = job("a").sizeBytes();
@@ -199,6 +201,40 @@ class FairQueueLimitsTest {
         broker.advanceMillis(5100);
         assertThat(accepted("c", 1)).isOne();
         assertThat(client.depth("q")).isBetween(162L, 182L);
+    }
+
+    @ParameterizedTest
+    @ValueSource(booleans = {false, true})
+    void shouldKeepTheReserveFromDelayedMessagesThatArePagedOut(boolean lengthLimit) {
+        AddressRule rule = lengthLimit
+                ? rule(Limit.LENGTH)
+                : rule(Limit.FAIL).with(AddressConfigKeys.MAX_SIZE_MESSAGES, 2000L);
+        broker = JournaledTestBroker.open(new JournaledTestBroker.Setup(2).withMemory(16 << 20)
+                .withAddressSettings(FairQueueTest.policy(Map.of("fairness-key", "@routing-key"), rule)));
+        client = broker.connect(0);
+        client.declaresDurable("q",
+                lengthLimit ? Map.of("x-overflow", "reject-publish", "x-max-length", 2000) : Map.of());
+        client.binds("amq.fanout", "q");
+        assertThat(failAll(2200)).isBetween(1600, 1800);
+        assertThat(accepted("b", 1)).isOne();
+
+        broker = broker.crashAndReopen();
+        client = broker.connect(0);
+        assertThat(failAll(500)).isLessThanOrEqualTo(100);
+        assertThat(accepted("c", 1)).isOne();
+    }
+
+    /** Sends jobs of one key to a worker that returns each, and returns how many were accepted. */
+    private int failAll(int jobs) {
+        client.consumes("q", 0).onDelivery = (worker, delivery) -> client.loop.execute(() -> {
+            worker.port.written(delivery.windowBytes());
+            delivery.settle(Outcome.REQUEUED);
+        });
+        Sender noisy = new Sender(otherLoop());
+        for (int i = 0; i < jobs; i += 20) {
+            noisy.sends(20, () -> job("a"));
+        }
+        return noisy.confirmed;
     }
 
     @Test
