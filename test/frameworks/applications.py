@@ -12,6 +12,7 @@ from pathlib import Path
 import fairness
 import full_disk
 import healthy
+import maintenance
 import wildfly_configuration
 from harness import HERE, WORKLOAD_SECONDS, expect
 from scenario import WORKERS, WorkerScenario
@@ -334,6 +335,7 @@ APPLICATIONS = {
     "spring-full-cluster": functools.partial(spring_full_disk, nodes=3),
     "fair-queue": fair_queue,
     "celery-fair": celery_customers,
+    "maintenance": maintenance.check_maintenance,
     "hop": functools.partial(java_checks, suite="hop"),
     "amqp091-go": amqp091_go,
     "nagios": nagios,
