@@ -70,6 +70,13 @@ public abstract class ForwardingEngine implements ProtocolEngine {
     }
 
     @Override
+    public final void peerLost() {
+        if (successor != null) {
+            successor.peerLost();
+        }
+    }
+
+    @Override
     public final void inputEnded() {
         if (successor == null) {
             onHandshakeAborted();

@@ -291,7 +291,9 @@ final class NettyConnection extends ChannelInboundHandlerAdapter implements Tran
             if (!input.hasEnded()) {
                 notifyEngine(open -> draining = draining || open.peerClosed());
             }
-            if (!draining) {
+            if (draining) {
+                notifyEngine(ProtocolEngine::peerLost);
+            } else {
                 abort();
             }
         }
@@ -600,6 +602,7 @@ final class NettyConnection extends ChannelInboundHandlerAdapter implements Tran
         onPeerClosed();
         if (draining && !closing) {
             output.endAndUnblock();
+            notifyEngine(ProtocolEngine::peerLost);
             input.redeliver();
         } else {
             onClosed();

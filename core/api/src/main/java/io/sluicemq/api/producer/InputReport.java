@@ -38,7 +38,9 @@ public interface InputReport {
 
     /**
      * Reports that the client has closed its socket. Nothing can be gained by stopping it, so the permit lets the protocol
-     * process the input that has been read, within an allowance. Blocked commits fail.
+     * process the input that has been read, within an allowance. Blocked commits fail. May be repeated.
+     *
+     * @param lost whether the broker closes the connection beyond the allowance; otherwise the input waits
      */
-    void onPeerClosed();
+    void onPeerClosed(boolean lost);
 }

@@ -51,6 +51,12 @@ public interface ProtocolEngine {
      */
     default void inputEnded() {}
 
+    /**
+     * Follows a {@link #peerClosed} that returned true if the peer is gone, and has not merely half-closed the socket. The
+     * remaining input must then not wait for other clients. May be repeated.
+     */
+    default void peerLost() {}
+
     /** Called once, last, when either side has closed the socket. */
     void closed();
 

@@ -559,10 +559,6 @@ public final class ServerSession
         interventions().onDrop(cause);
     }
 
-    boolean ownsNames() {
-        return !clientId.isEmpty() || !ownedQueues.isEmpty();
-    }
-
     private SessionInterventions interventions() {
         if (interventions == null) {
             interventions = new SessionInterventions(this);

@@ -621,11 +621,6 @@ public final class SessionProducers
     }
 
     @Override
-    public boolean ownsNames() {
-        return session.ownsNames();
-    }
-
-    @Override
     public @Nullable String whyUnserved() {
         if (host.isDeleted()) {
             return "its virtual host was deleted";

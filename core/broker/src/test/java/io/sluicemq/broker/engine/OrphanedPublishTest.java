@@ -349,24 +349,23 @@ class OrphanedPublishTest {
 
     @ParameterizedTest
     @ValueSource(booleans = {false, true})
-    void shouldProcessTheInputOfAClosedSocketWithinTheAllowance(boolean consumes) {
+    void shouldProcessTheInputOfAClosedSocketWithinTheAllowance(boolean lost) {
         broker.engine.blockedPublishDisk().capacity(0);
         Script script = script();
-        script.client.reportsConsumers = consumes;
-        script.client.mayBeClosed = consumes;
+        script.client.mayBeClosed = lost;
         int paused = script.sendsWhileRead(0);
 
-        script.client.does(script.permit::onPeerClosed);
+        script.client.does(() -> script.permit.onPeerClosed(lost));
         int read = script.sendsWhileRead(paused);
 
         assertThat(read).isGreaterThan(paused);
         assertThat(count(Counter.ORPHANED_BYTES)).isLessThan(MEMORY / 8);
-        assertThat(script.client.closedFor != null).as("others need its deliveries").isEqualTo(consumes);
-        if (consumes) {
+        assertThat(script.client.closedFor != null).as("only a half-closed socket waits").isEqualTo(lost);
+        if (lost) {
             script.exits();
         }
         assertThat(consume("q")).isEqualTo(range(read));
-        assertNothingIsLeft(consumes ? 1 : 0);
+        assertNothingIsLeft(lost ? 1 : 0);
     }
 
     @Test
@@ -378,7 +377,7 @@ class OrphanedPublishTest {
             work.commit(reply);
         });
 
-        script.client.does(script.permit::onPeerClosed);
+        script.client.does(() -> script.permit.onPeerClosed(false));
 
         assertThat(commit.error).isNotNull();
         assertThat(consume("q")).isEqualTo(range(1));

@@ -48,6 +48,21 @@ final class OpenWireEngine implements ProtocolEngine {
     }
 
     @Override
+    public boolean peerClosed() {
+        return connection.peerClosed();
+    }
+
+    @Override
+    public void peerLost() {
+        connection.peerLost();
+    }
+
+    @Override
+    public void inputEnded() {
+        connection.inputEnded();
+    }
+
+    @Override
     public void closed() {
         connection.closed();
     }

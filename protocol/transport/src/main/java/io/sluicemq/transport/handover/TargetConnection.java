@@ -316,7 +316,9 @@ final class TargetConnection extends ShardConnection implements HandoverService.
     @Override
     public void onCloseNotice() {
         clientLeft = true;
-        if (!peerClosed()) {
+        if (peerClosed()) {
+            peerLost();
+        } else {
             abort();
         }
     }

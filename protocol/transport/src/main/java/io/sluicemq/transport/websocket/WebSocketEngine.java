@@ -284,6 +284,13 @@ final class WebSocketEngine implements ProtocolEngine {
     }
 
     @Override
+    public void peerLost() {
+        if (inner != null) {
+            inner.peerLost();
+        }
+    }
+
+    @Override
     public void inputEnded() {
         Objects.requireNonNull(inner).inputEnded();
     }

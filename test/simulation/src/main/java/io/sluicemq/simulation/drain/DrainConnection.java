@@ -78,7 +78,7 @@ final class DrainConnection implements SessionListener {
     void closeSocket() {
         socketClosed = true;
         write(this::end);
-        session.producers().inputReport().onPeerClosed();
+        session.producers().inputReport().onPeerClosed(true);
     }
 
     private void end() {

@@ -96,8 +96,7 @@ public final class ConnectionPermit implements Permit, InputReport {
         void onPeerClosed();
 
         /**
-         * Returns whether the input of a closed socket may be processed although the connection is at its limit. If not,
-         * the session may close the connection in a later task.
+         * Returns whether the input of a closed socket may be processed although the connection is at its limit.
          *
          * @param acceptedBytes what the connection has added to queues and transactions in spite of an alarm
          */
@@ -161,6 +160,8 @@ public final class ConnectionPermit implements Permit, InputReport {
     private boolean hasPublished;
     private boolean publishedSinceCheck;
     private boolean peerClosed;
+    private boolean peerLost;
+    private boolean inputAbandoned;
     /** Whether the remaining input of a closed socket is processed in spite of the {@link #ADMISSION_PAUSES}. */
     private boolean draining;
     private boolean closed;
@@ -237,9 +238,19 @@ public final class ConnectionPermit implements Permit, InputReport {
     public void push() {
         if (!closed) {
             // During a congestion, the publishes that are on their way to the journal still count as memory.
-            draining = peerClosed && congestion == null && awaitsAdmission() && session.mayDrain(acceptedBytes);
+            boolean atLimit = peerClosed && congestion == null && awaitsAdmission();
+            draining = atLimit && session.mayDrain(acceptedBytes);
+            if (atLimit && !draining && peerLost && !inputAbandoned) {
+                inputAbandoned = true;
+                loop.execute(() -> listener.onCloseRequested("the input of a lost connection exceeds its allowance"));
+            }
             listener.onPermit(this);
         }
+    }
+
+    /** Returns whether the broker has closed a lost connection before all its input was processed. */
+    public boolean isInputAbandoned() {
+        return inputAbandoned;
     }
 
     /** Returns whether the connection is at a limit that only other clients can end. */
@@ -248,8 +259,9 @@ public final class ConnectionPermit implements Permit, InputReport {
     }
 
     @Override
-    public void onPeerClosed() {
+    public void onPeerClosed(boolean lost) {
         peerClosed = true;
+        peerLost |= lost;
         session.onPeerClosed();
         push();
     }

@@ -70,9 +70,6 @@ public final class SessionFlow implements ConnectionPermit.Session, InputBudget.
         /** Returns the {@link io.sluicemq.broker.flow.RouteTerms#version} of its latest message. */
         long latestRoutesVersion();
 
-        /** Returns whether the session has a client ID or temporary queues, which a new connection may need. */
-        boolean ownsNames();
-
         /** Returns why this broker stores no more messages of the virtual host, or null if it does. */
         @Nullable
         String whyUnserved();
@@ -253,15 +250,6 @@ public final class SessionFlow implements ConnectionPermit.Session, InputBudget.
     @Override
     public boolean mayDrain(long acceptedBytes) {
         return orphans().mayDrain(acceptedBytes);
-    }
-
-    /** Returns whether other clients may wait for the end of this connection. */
-    boolean holdsResources() {
-        return listener.consumes() || transactions().count() > 0 || owner.ownsNames();
-    }
-
-    void requestClose(String reason) {
-        listener.onCloseRequested(reason);
     }
 
     /** Orphans the publishes without a confirm, cancels all other requests, and returns how many of those were parked. */

@@ -47,7 +47,6 @@ public final class SessionOrphans {
     /** What the connection has added to queues and transactions in spite of an alarm. */
     private long acceptedBytes;
     private boolean checkScheduled;
-    private boolean closeRequested;
 
     SessionOrphans(SessionFlow session, OrphanedLines lines, Loop loop) {
         this.session = session;
@@ -124,15 +123,7 @@ public final class SessionOrphans {
     boolean mayDrain(long accepted) {
         acceptedBytes = accepted;
         updateCharge();
-        if (!lines.isExhausted(session.application())) {
-            return true;
-        }
-        // The input can wait, unless its sender uses confirms, or another client may need what the connection holds.
-        if (!closeRequested && ((count == 0 && !admission.isIdle()) || session.holdsResources())) {
-            closeRequested = true;
-            loop.execute(() -> session.requestClose(ALLOWANCE_USED));
-        }
-        return false;
+        return !lines.isExhausted(session.application());
     }
 
     // ---- the end of the connection
@@ -147,7 +138,7 @@ public final class SessionOrphans {
         int cancelled = admission.cancelIf(each -> !isUnconfirmed(each));
         if (stage == Stage.CONNECTED || stage == Stage.DRAINING) {
             acceptedBytes = 0;
-            if (unprocessedInput && (count > 0 || (closeRequested && cancelled == 0))) {
+            if (unprocessedInput && (count > 0 || (session.permit().isInputAbandoned() && cancelled == 0))) {
                 onDropped(1,
                         "the connection ended before its remaining input was processed, which counts as one publish");
             }

@@ -95,6 +95,7 @@ public abstract class ProtocolConnection implements ProtocolEngine, SessionListe
     private boolean finishingInput;
     /** Whether the protocol has called {@link #drainInput}. */
     private boolean defersAtEnd;
+    private boolean lost;
     private boolean inputConsumed;
     private int pendingLookups;
     private boolean muted;
@@ -640,10 +641,22 @@ public abstract class ProtocolConnection implements ProtocolEngine, SessionListe
     private void finishInput() {
         finishingInput = true;
         restartDrainTimeout();
+        reportPeerClosed();
+    }
+
+    @Override
+    public final void peerLost() {
+        lost = true;
+        if (finishingInput) {
+            reportPeerClosed();
+        }
+    }
+
+    private void reportPeerClosed() {
         // A later task, because the transport has not yet learned that the input continues.
         loop.execute(() -> {
             if (!releasing && phase != Phase.CLOSED) {
-                inbound.report().onPeerClosed();
+                inbound.report().onPeerClosed(lost);
                 if (pauses.has(WaitReason.OUTPUT)) {
                     resumeAfterDiscard();
                 }
@@ -659,6 +672,7 @@ public abstract class ProtocolConnection implements ProtocolEngine, SessionListe
             drainTimeout = loop.scheduleTimeout(MAX_DRAIN_NANOS, () -> {
                 // The broker decides how long the input waits for admission.
                 if (inbound.hasQueuedCommands() || inbound.permit().readBytes() > 0) {
+                    recordLoss();
                     abort();
                 }
             });
@@ -674,7 +688,10 @@ public abstract class ProtocolConnection implements ProtocolEngine, SessionListe
     private void closeIfInputProcessed() {
         if (inputConsumed && (releasing || (!inbound.hasQueuedCommands() && pendingLookups == 0
                 && !pauses.has(WaitReason.JOURNAL_CAPACITY)))) {
-            transport.close();
+            inputConsumed = false;
+            recordLoss();
+            framed.discard();
+            close();
         }
     }
 
@@ -711,6 +728,7 @@ public abstract class ProtocolConnection implements ProtocolEngine, SessionListe
     /** The publishes wait for something that deferral does not end, such as an alarm. */
     private void onDeferralTimeout() {
         if (running()) {
+            lost = true;
             finishInput();
         } else {
             abort();
@@ -791,13 +809,17 @@ public abstract class ProtocolConnection implements ProtocolEngine, SessionListe
 
     @Override
     public final void closed() {
+        recordLoss();
+        markClosed();
+        framed.discard();
+        release();
+    }
+
+    private void recordLoss() {
         if (running()) {
             recordClose(isInterrupted() ? CloseReason.MAINTENANCE : CloseReason.CONNECTION_LOST,
                     "its node has stopped");
         }
-        markClosed();
-        framed.discard();
-        release();
     }
 
     private void enter(Phase closing) {
