@@ -309,7 +309,8 @@ class ReturningCrowd(Column):
         each(cells, start_traffic)
         with Devices(self.broker, self.vhost, self.DEVICES) as devices:
             devices.subscribe("firmware")
-            time.sleep(2)  # the devices are busy with their own start
+            devices.await_subscriptions()
+            time.sleep(5)  # the devices are busy with their own start
             reading = Background(devices.read_slowly, self.BYTES)
             each(cells, Cell.serve_batch)
             reading.finish()

@@ -18,6 +18,9 @@ var settings = map[string]string{}
 var ledger *os.File
 var next = 0
 
+// The deferred confirmations of version 1.5 miss a confirm that arrives before the publish has returned.
+var confirms = map[*amqp.Channel]chan amqp.Confirmation{}
+
 func number(name string) int {
 	value, _ := strconv.Atoi(settings[name]) // an absent option is 0
 	return value
@@ -57,15 +60,16 @@ func connect(name string) (*amqp.Connection, *amqp.Channel, error) {
 	}
 	if err == nil && settings["confirms"] != "" {
 		err = channel.Confirm(false)
+		confirms[channel] = channel.NotifyPublish(make(chan amqp.Confirmation, 1))
 	}
 	return connection, channel, err
 }
 
 func publish(channel *amqp.Channel, job string, headers amqp.Table) error {
 	headers["customer"] = strings.Split(identifier(job), ".")[0]
-	confirmation, err := channel.PublishWithDeferredConfirmWithContext(context.Background(), "", settings["queue"], false, false,
+	err := channel.PublishWithContext(context.Background(), "", settings["queue"], false, false,
 		amqp.Publishing{DeliveryMode: amqp.Persistent, Headers: headers, Body: []byte(job)})
-	if err == nil && confirmation != nil && !confirmation.Wait() {
+	if err == nil && confirms[channel] != nil && !(<-confirms[channel]).Ack {
 		return errors.New("the broker rejected " + identifier(job))
 	}
 	return err
