@@ -83,6 +83,8 @@ class SluiceMq(Broker):
     HEAP_TOLERANCE = 8 * MIB
     # A queue that has paged keeps the structures of its index.
     EMPTY_INDEX = 512
+    # An application's queues come and go: the broker deletes unused auto-created ones, and Celery's expire.
+    LATE_DEFINITIONS = 8 * KIB
     # Compaction leaves this many segments, beside the current one and the spare.
     SEGMENTS = 8 + 2
 
@@ -160,9 +162,10 @@ class SluiceMq(Broker):
             log.write("\n".join(histogram.splitlines()[:40]) + "\n")
         return int(histogram.split()[-1])
 
-    def mark_start(self):
+    def mark_start(self, rows):
         self.start_accounts = {**self.accounts(), "journal_segments": self.SEGMENTS}
-        self.start_accounts["memory_used_bytes"] += self.EMPTY_INDEX * len(self.api("queues"))
+        self.start_accounts["memory_used_bytes"] += self.EMPTY_INDEX * rows
+        self.start_accounts['resource_used{resource="topology-memory"}'] += self.LATE_DEFINITIONS * rows
         self.start_heap = self.live_heap()
 
     def await_start_state(self):

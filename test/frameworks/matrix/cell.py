@@ -128,8 +128,8 @@ class Cell:
                             self.directory / f"{role}.log")
         return name
 
-    def start_producer(self, count=UNLIMITED, per_second=None, customer="web"):
-        name = self.start(self.row.program, "send", customer, count=count, bytes=self.row.job_bytes,
+    def start_producer(self, count=UNLIMITED, per_second=None, customer="web", job_bytes=None):
+        name = self.start(self.row.program, "send", customer, count=count, bytes=job_bytes or self.row.job_bytes,
                           pause=round(1e6 / per_second) if per_second else 0)
         self.producers.append(name)
         return name
@@ -143,6 +143,11 @@ class Cell:
                   lambda: len(self.jobs("sent", name)))
         self.producers.remove(name)
         self.launcher.stop(f"{self.row.name}/{name}")
+
+    def end_producers(self):
+        self.stop_producers()
+        for name in list(self.producers):
+            self.await_producer(name)
 
     def send(self, count, **more):
         name = self.start_producer(count, **more)
@@ -227,10 +232,8 @@ class Cell:
 
     def drain(self):
         """Ends the producers, and lets the worker empty its queue. This is the oracle for the ledger."""
-        self.stop_producers()
         self.start_worker()
-        for name in list(self.producers):
-            self.await_producer(name)
+        self.end_producers()
         idle_since, steps = time.monotonic(), None
 
         def is_drained():

@@ -284,8 +284,7 @@ class StalledCrowd(Column):
 
     def episode(self, cells):
         each(cells, start_traffic)
-        with Devices(self.broker, self.vhost, self.DEVICES) as devices:
-            devices.subscribe("news")
+        with Devices(self.broker, self.vhost, self.DEVICES, "news", qos=0) as devices:
             devices.await_subscriptions()
             crowds.mqtt_publish(self.broker, self.vhost, "news", 100_000, count=5)
             wait_until(lambda: devices.with_input() >= self.DEVICES / 10, "not reached", lambda: "the crowd has received nothing")
@@ -307,10 +306,8 @@ class ReturningCrowd(Column):
 
     def episode(self, cells):
         each(cells, start_traffic)
-        with Devices(self.broker, self.vhost, self.DEVICES) as devices:
-            devices.subscribe("firmware")
-            devices.await_subscriptions()
-            time.sleep(5)  # the devices are busy with their own start
+        with Devices(self.broker, self.vhost, self.DEVICES, "firmware", qos=1) as devices:
+            time.sleep(2)  # the devices are busy with their own start
             reading = Background(devices.read_slowly, self.BYTES)
             each(cells, Cell.serve_batch)
             reading.finish()
@@ -318,13 +315,13 @@ class ReturningCrowd(Column):
 
 class FailingCustomer(Column):
     name = "fair-queue"
-    description = ("A fair queue has `max-prefetch=1`, a length limit of 20 with `reject-publish`, and a redelivery delay of five minutes. "
-                   "One customer fills it with jobs that all fail, and keeps sending. Another customer's jobs must be accepted and done. "
+    description = ("A fair queue has `max-prefetch=1`, a length limit of 200 with `reject-publish`, and a redelivery delay of five minutes. "
+                   "One customer fills it with jobs of 1 kB that all fail, and keeps sending. Another customer's jobs must be accepted and done. "
                    "An operator then purges the failing jobs.")
     settings = ["address-settings=[{match: 'jobs.#', redelivery-delay: 5m}]"]
     retry_seconds = 180  # Celery's default
     has_peer = False
-    LIMIT = 20
+    LIMIT = 200
 
     @staticmethod
     def applies_to(row):
@@ -339,18 +336,20 @@ class FailingCustomer(Column):
         cell.stop_worker()
         cell.set_flag("fail")
         refused = cell.queue().get("refused_messages", 0)
-        failing = cell.start_producer(per_second=5 * WEB_RATE, customer="failing")
+        cell.start_producer(per_second=50, customer="failing", job_bytes=1000)
         cell.await_state(lambda: cell.queue().get("refused_messages", 0) > refused, "the failing customer is rejected")
+        cell.end_producers()
+        cell.start_producer(per_second=WEB_RATE, customer="failing", job_bytes=1000)
+        failures = cell.ledger.count("failed", "failing")
         first = cell.send(1, customer="quiet")
         cell.start_worker()
-        cell.await_state(lambda: len(cell.jobs("failed", failing)) >= 2, "two jobs have failed")
+        cell.await_state(lambda: cell.ledger.count("failed", "failing") >= failures + 2, "two attempts have failed")
         self.await_served(cell, first, 1)
         self.await_served(cell, cell.send(3, per_second=1, customer="quiet"), 3)
-        cell.stop_producers()
-        cell.await_producer(failing)
+        cell.end_producers()
         cell.stop_worker()
         cell.clear_flag("fail")
-        cell.excused |= cell.jobs("sent", failing)
+        cell.excused |= cell.jobs("sent", "failing")
         self.broker.delete(f"queues/{cell.vhost}/{cell.row.queue}/contents")
 
     @staticmethod

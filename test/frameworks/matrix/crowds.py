@@ -93,12 +93,14 @@ def mqtt_publish(broker, vhost, topic, size, count=1, retain=False):
 
 
 class Devices:
-    """MQTT clients with clean sessions, which read only when they are told to."""
+    """MQTT clients with clean sessions, which subscribe as they connect, and read only when they are told to."""
 
-    def __init__(self, broker, vhost, count):
+    def __init__(self, broker, vhost, count, topic, qos):
         self.sockets = []
         for first in range(0, count, 100):
             self.sockets += [mqtt_connect(broker, vhost, f"device-{number}") for number in range(first, min(first + 100, count))]
+            for device in self.sockets[first:]:
+                device.sendall(mqtt_packet(0x82, b"\0\1" + mqtt_text(topic) + bytes([qos])))
             for device in self.sockets[first:]:
                 mqtt_expect(device, 0x20, 4)
 
@@ -108,10 +110,6 @@ class Devices:
     def __exit__(self, *_):
         for device in self.sockets:
             device.close()
-
-    def subscribe(self, topic):
-        for device in self.sockets:
-            device.sendall(mqtt_packet(0x82, b"\0\1" + mqtt_text(topic) + b"\0"))
 
     def await_subscriptions(self):
         for device in self.sockets:
