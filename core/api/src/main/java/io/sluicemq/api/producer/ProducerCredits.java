@@ -33,9 +33,6 @@ public interface ProducerCredits {
     /** Returns the remaining credit, in messages. */
     int messages();
 
-    /** Returns how many more messages of that size fit into this producer's share of the free capacity. */
-    int fairShare(long bytesEach);
-
     /** Returns whether a limit currently applies. If so, granting many messages of unknown size is unsafe. */
     boolean isLimited();
 

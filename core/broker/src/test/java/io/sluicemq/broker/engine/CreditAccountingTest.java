@@ -86,10 +86,6 @@ class CreditAccountingTest {
         assertThat(List.of(account.usedMessages(), account.usedBytes())).containsExactly(messages, bytes);
     }
 
-    private int fairShare() {
-        return client.loop.call(() -> link.line.fairShare(SIZE));
-    }
-
     private TestCreditLink fanOut() {
         client.binds("amq.fanout", "q");
         client.binds("amq.fanout", "r");
@@ -97,15 +93,11 @@ class CreditAccountingTest {
     }
 
     @Test
-    void shouldOfferTheSmallestShareOfItsLimits() {
-        assertThat(fairShare()).isEqualTo(1 << 30);
+    void shouldGrantHalfASecondOfAByteRate() {
+        assertThat(client.loop.call(link.line::isLimited)).isFalse();
         configure(AddressRule.of("q").with(MAX_PUBLISH_BYTE_RATE, 2000L));
-        assertThat(fairShare()).isEqualTo(10);
         assertThat(client.loop.call(link.line::isLimited)).isTrue();
-
-        configure(blocks("q", 8).with(MAX_PUBLISH_BYTE_RATE, 2000L));
-
-        assertThat(fairShare()).isEqualTo(account("q").fairShareOfFree(SIZE, 1)).isLessThan(10);
+        assertThat(link.asks(100, SIZE)).isEqualTo(10);
     }
 
     @Test
@@ -255,7 +247,6 @@ class CreditAccountingTest {
         CapacityAccount host = account("q").parent();
         assertThat(both.asks(5, SIZE)).isEqualTo(5);
         assertUses(host, 10, 10 * SIZE);
-        assertThat(client.loop.call(() -> both.line.fairShare(SIZE))).isEqualTo(host.fairShareOfFree(2 * SIZE, 2));
 
         var _ = broker.engine.virtualHostLimits(hostLimit(2));
         broker.settle();

@@ -112,11 +112,6 @@ final class CoreProducer extends ParkingProducer {
         return session.transaction.includesSends() && session.consumes() ? null : route(routingType);
     }
 
-    /** Returns whether the next credit makes a send fail in the client. */
-    boolean reportsRejection() {
-        return rejected;
-    }
-
     void sendCredit(int bytes) {
         session.packet(rejected ? PacketType.FAIL_CREDITS : PacketType.CREDITS).int32(bytes).simpleString(address)
                 .end();
@@ -136,7 +131,10 @@ final class CoreProducer extends ParkingProducer {
 
     @Override
     protected void onParkedDrained() {
-        loop().execute(session.sends::checkComplete);
+        loop().execute(() -> {
+            ledger.update();
+            session.sends.checkComplete();
+        });
     }
 
     boolean isIdle() {

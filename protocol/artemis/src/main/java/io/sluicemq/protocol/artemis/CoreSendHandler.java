@@ -35,9 +35,6 @@ final class CoreSendHandler {
 
     private static final int PRODUCER_BYTES = 2048;
 
-    /** An upper bound, because a ledger that overestimates the client's credit would delay its messages. */
-    private static final int MAX_CONTINUATION_OVERHEAD_BYTES = 48;
-
     /** A send to a full address can wait for ever, and must not stop the session that would consume from it. */
     private static final long MAX_RESPONSE_WAIT_NANOS = TimeUnit.SECONDS.toNanos(1);
 
@@ -135,15 +132,12 @@ final class CoreSendHandler {
     }
 
     void onSend(PacketReader in) {
-        int start = in.position();
         IncomingCoreMessage message = IncomingCoreMessage.read(in, connection.dialect());
-        int costBytes = in.position() - start + (regularBody.started ? regularBody.body.receivedBytes() : 0);
         // The client treats a compressed message as large, and a large message never sets the default address.
         if (defaultAddress == null && !message.header().isCompressed()) {
             defaultAddress = message.address() == null ? failedAddress : message.address();
         }
         CoreProducer producer = producer(message.address() == null ? defaultAddress : message.address());
-        producer.ledger.onMessage(costBytes);
         PendingSend send = new PendingSend(producer, CoreSession.readCall(in));
         if (regularBody.started) {
             regularBody.finish(send, message.address(), message.header());
@@ -165,10 +159,8 @@ final class CoreSendHandler {
     void onLargeHeader(PacketReader in) {
         forgetLargeHeader();
         largeBody.abort();
-        int headerBytes = in.remaining();
         large = IncomingCoreMessage.readHeader(in, connection.dialect(), new byte[0]);
         CoreProducer producer = producer(large.address());
-        producer.ledger.onLargePart(headerBytes);
         if (producer.checkAccess(large.routingType()) instanceof BrokerError refusal) {
             largeBody.refuse(CoreError.of(refusal)); // before the body takes space in the journal
         }
@@ -182,9 +174,6 @@ final class CoreSendHandler {
     /** Receives a part of the body of a {@link LargePacket}. */
     void onBodyPart(byte type, PacketReader part) {
         session.confirmations.onBodyPart(part.remaining());
-        if (type != PacketType.SEND && large != null) {
-            producer(large.address()).ledger.onLargePart(part.remaining());
-        }
         if (type == PacketType.SEND || large != null) {
             (type == PacketType.SEND ? regularBody : largeBody).append(part.buffer(), part.position(),
                     part.remaining());
@@ -202,7 +191,6 @@ final class CoreSendHandler {
             session.fail(call, new CoreError(CoreError.ILLEGAL_STATE, "large message was interrupted"));
             return;
         }
-        producer(first.address()).ledger.onLargePart(length + MAX_CONTINUATION_OVERHEAD_BYTES);
         largeBody.append(in.buffer(), index, length);
         if (last) {
             CoreHeader header = first.header().isCompressed() && uncompressedBytes >= 0

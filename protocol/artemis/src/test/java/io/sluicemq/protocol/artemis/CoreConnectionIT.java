@@ -1,5 +1,6 @@
 package io.sluicemq.protocol.artemis;
 
+import static io.sluicemq.broker.settings.AddressConfigKeys.MAX_PUBLISH_RATE;
 import static io.sluicemq.protocol.artemis.CoreWireClient.CONSUMER;
 import static io.sluicemq.protocol.artemis.CoreWireClient.CoreReply.DISCONNECT;
 import static io.sluicemq.protocol.artemis.CoreWireClient.CoreReply.OK;
@@ -15,7 +16,10 @@ import static io.sluicemq.protocol.common.InMemoryBroker.PASSWORD;
 import static io.sluicemq.protocol.common.InMemoryBroker.SMALL_QUEUE;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.sluicemq.api.admin.Counter;
 import io.sluicemq.api.session.XaResult.Code;
+import io.sluicemq.broker.settings.AddressRule;
+import io.sluicemq.broker.settings.AddressSettings;
 import io.sluicemq.protocol.artemis.CoreWireClient.CoreDelivery;
 import io.sluicemq.protocol.artemis.CoreWireClient.CoreReply;
 import io.sluicemq.protocol.artemis.CoreWireClient.SessionMode;
@@ -288,15 +292,69 @@ class CoreConnectionIT {
         assertThat(client.replies()).containsExactly(new CoreReply(PacketType.CREDITS, 100));
     }
 
+    private static CoreReply credit(int bytes) {
+        return new CoreReply(PacketType.CREDITS, bytes);
+    }
+
     /** The client may be waiting for the credit of one large message, and would not ask again. */
+    @ParameterizedTest
+    @EnumSource(names = {"AUTO_COMMIT", "TRANSACTED"})
+    void shouldGrantAWholeRequestWhileOneMessageFits(SessionMode mode) {
+        CoreWireClient client = open(mode);
+        assertThat(client.requestCredit(SMALL_QUEUE, 32_768)).containsExactly(credit(32_768));
+        assertThat(client.requestCredit(SMALL_QUEUE, 67_232)).containsExactly(credit(67_232));
+    }
+
     @Test
-    void shouldGrantTheRequestOfASilentProducerInInstallments() {
-        CoreWireClient client = open(AUTO_COMMIT).consume(SMALL_QUEUE, 1);
-        assertThat(client.requestCredit(SMALL_QUEUE, 32_768)).containsExactly(new CoreReply(PacketType.CREDITS, 1536));
-        for (int second = 0; second < 8; second++) {
-            broker.advance(Duration.ofSeconds(1));
+    void shouldGiveAConnectionForEachSendTheWholeRate() {
+        var _ = broker.engine()
+                .addressSettings(new AddressSettings(List.of(AddressRule.of("q").with(MAX_PUBLISH_RATE, 2L))));
+        broker.advance(Duration.ZERO);
+        fill("first");
+        for (int i = 0; i < 5; i++) {
+            CoreWireClient client = open(AUTO_COMMIT);
+            assertThat(client.requestCredit("q", 32_768)).containsExactly(credit(32_768));
+            assertThat(client.send("q", "x".repeat(30_000))).isEmpty();
+            assertThat(broker.counters().get(Counter.RATE_LIMITED_PRODUCERS)).isOne();
+            broker.advance(Duration.ofMillis(500));
+            assertThat(client.replies()).containsExactly(OK);
+            client.connection.drop();
         }
-        assertThat(client.replies()).containsExactly(new CoreReply(PacketType.CREDITS, 32_768 - 1536));
+    }
+
+    @Test
+    void shouldReleaseOneWaitingProducerForOneFreeSlot() {
+        assertThat(open(AUTO_COMMIT).send(SMALL_QUEUE, "a")).containsExactly(OK);
+        CoreWireClient first = open(AUTO_COMMIT);
+        CoreWireClient second = open(AUTO_COMMIT);
+        assertThat(first.requestCredit(SMALL_QUEUE, 32_768)).isEmpty();
+        assertThat(second.requestCredit(SMALL_QUEUE, 32_768)).isEmpty();
+        assertThat(broker.address(SMALL_QUEUE).blockedProducers()).hasSize(2);
+
+        open(AUTO_COMMIT).consume(SMALL_QUEUE, UNLIMITED).acknowledgeAll();
+
+        assertThat(first.replies()).containsExactly(credit(32_768));
+        assertThat(first.send(SMALL_QUEUE, "b")).containsExactly(OK);
+        assertThat(second.replies()).isEmpty();
+    }
+
+    @Test
+    void shouldWithholdCreditUntilTheParkedMessagesAreAdmitted() {
+        CoreWireClient client = open(AUTO_COMMIT);
+        client.send(SMALL_QUEUE, "a");
+        assertThat(client.send(SMALL_QUEUE, "b")).isEmpty();
+        assertThat(client.requestCredit(SMALL_QUEUE, 32_768)).isEmpty();
+        assertThat(client.send(SMALL_QUEUE, "c")).isEmpty();
+        assertThat(broker.address(SMALL_QUEUE).blockedProducers()).singleElement()
+                .satisfies(blocked -> assertThat(blocked.parkedMessages()).isEqualTo(2));
+
+        CoreWireClient consumer = open(AUTO_COMMIT).consume(SMALL_QUEUE, UNLIMITED);
+        for (int i = 0; i < 2; i++) {
+            consumer.acknowledgeAll();
+            assertThat(client.replies()).containsExactly(OK);
+        }
+        consumer.acknowledgeAll();
+        assertThat(client.replies()).containsExactly(credit(32_768));
     }
 
     @Test

@@ -126,11 +126,12 @@ class ProducerCreditsTest extends CoreTestBase {
         receiveInOrder(consumers, 40);
     }
 
-    /** A producer that waits for credit has no blocked send, so nothing is deferred and confirmed later. */
     @ParameterizedTest
     @CsvSource({"HORNETQ, 1", "HORNETQ, 10", "ARTEMIS, 1", "ARTEMIS, 10"})
     @Tag("full")
-    void shouldGrantCreditOnlyAgainstCapacity(CoreClient client, int producers) throws Exception {
+    void shouldStopEachProducerWithinItsWindow(CoreClient client, int producers) throws Exception {
+        int beyondLimit = producers * (DEFAULT_WINDOW / 1000);
+        int messages = 200 + beyondLimit;
         limit("queue", "BLOCK");
         Connection connection = connect(client, Map.of());
         AtomicInteger sent = new AtomicInteger();
@@ -140,7 +141,7 @@ class ProducerCreditsTest extends CoreTestBase {
             senders.add(new FutureTask<>(() -> {
                 MessageProducer producer = session.createProducer(session.createQueue(NAME));
                 producer.setDeliveryMode(DeliveryMode.NON_PERSISTENT); // sends all that its credit covers at once
-                while (sent.get() < 200) {
+                while (sent.get() < messages) {
                     BytesMessage message = session.createBytesMessage();
                     message.writeBytes(new byte[1000]);
                     producer.send(message);
@@ -154,9 +155,9 @@ class ProducerCreditsTest extends CoreTestBase {
         await().until(() -> address(NAME) instanceof AddressView state && state.creditMessages() == 0
                 && state.blockedProducers().size() == producers);
 
-        assertThat(sent.get() - address(NAME).usedMessages()).isLessThanOrEqualTo(producers == 1 ? 0 : producers);
+        assertThat(sent.get() - address(NAME).usedMessages()).isLessThanOrEqualTo(beyondLimit);
         MessageConsumer consumer = consumers("queue").getFirst();
-        for (int i = 0; i < 200; i++) {
+        for (int i = 0; i < messages; i++) {
             assertThat(consumer.receive(TestDeadline.MILLIS)).isNotNull();
         }
         assertWithinLimit();

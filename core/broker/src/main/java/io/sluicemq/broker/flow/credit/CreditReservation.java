@@ -176,18 +176,6 @@ public final class CreditReservation implements ProducerCredits {
     }
 
     @Override
-    public int fairShare(long expectedBytes) {
-        refreshPlan();
-        long share = rateLimits() instanceof RateClaim rates ? rateWindow(rates, expectedBytes) : MAX_MESSAGES;
-        for (CapacityAccount account : plan.accounts()) {
-            share = Math.min(
-                    share,
-                    account.fairShareOfFree(plan.bytesIn(account, expectedBytes, 1), plan.messagesIn(account, 1)));
-        }
-        return (int) share;
-    }
-
-    @Override
     public boolean isLimited() {
         loop.assertCurrent();
         refreshPlan();
