@@ -88,13 +88,14 @@ final class JournaledTestBroker extends TestBroker {
     private final List<byte[]> exported = new ArrayList<>();
     private VirtualHostStore.Export export;
 
-    private JournaledTestBroker(Parts parts) {
+    private JournaledTestBroker(Parts parts, boolean pausesDisk) {
         super(parts.loops, parts.setup.config, parts.store, parts.states::add);
         setup = parts.setup;
         disk = parts.disk;
         workers = parts.workers;
         store = parts.store;
         states = parts.states;
+        diskPaused = pausesDisk;
         settle();
     }
 
@@ -107,13 +108,19 @@ final class JournaledTestBroker extends TestBroker {
     }
 
     private static JournaledTestBroker open(Setup setup, SimulatedDisk disk, ManualLoopGroup before) {
+        return open(setup, disk, before, false);
+    }
+
+    private static JournaledTestBroker open(Setup setup, SimulatedDisk disk, ManualLoopGroup before,
+            boolean pausesDisk) {
         ManualLoopGroup loops = new ManualLoopGroup(setup.loops);
         loops.advance(before.nanoTime() - loops.nanoTime());
         loops.stepWallClock(before.currentTimeMillis() - loops.currentTimeMillis());
         ManualWorkerScheduler workers = new ManualWorkerScheduler(loops::nanoTime);
         try {
             RecoveredBrokerState store = RecoveredBrokerState.open(disk, setup.options, workers);
-            return new JournaledTestBroker(new Parts(setup, disk, loops, workers, store, new ArrayList<>()));
+            return new JournaledTestBroker(new Parts(setup, disk, loops, workers, store, new ArrayList<>()),
+                    pausesDisk);
         } catch (IOException e) {
             throw new UncheckedIOException(e);
         }
@@ -132,6 +139,12 @@ final class JournaledTestBroker extends TestBroker {
     JournaledTestBroker crashAndReopen(RandomGenerator random, Loss loss) {
         disk.crash(random, loss);
         return open(setup, disk, loops);
+    }
+
+    /** Like {@link #crashAndReopen}, but the new broker has {@linkplain #pauseDisk read nothing} since its recovery. */
+    JournaledTestBroker crashAndReopenPaused() {
+        disk.crash(new SplittableRandom(1), Loss.ALL);
+        return open(setup, disk, loops, true);
     }
 
     /** Shuts down gracefully and restarts. */

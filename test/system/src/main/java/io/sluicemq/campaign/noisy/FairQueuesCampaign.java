@@ -62,6 +62,10 @@ public final class FairQueuesCampaign implements Callable<Integer> {
             description = "Instead, let the messages fail and return, and check that the live heap stays flat.")
     private boolean failing;
 
+    @Option(names = "--restart",
+            description = "Instead, kill the broker behind the backlog of one key, and measure the wait of quiet jobs.")
+    private boolean restart;
+
     private FairQueuesCampaign() {}
 
     public static void main(String[] arguments) {
@@ -72,6 +76,9 @@ public final class FairQueuesCampaign implements Callable<Integer> {
     public Integer call() throws Exception {
         if (failing) {
             return FailingJobs.run(messages) ? 0 : 1;
+        }
+        if (restart) {
+            return QuietJobsAfterRestart.run(messages) ? 0 : 1;
         }
         boolean passed = true;
         try (BrokerProcess broker =

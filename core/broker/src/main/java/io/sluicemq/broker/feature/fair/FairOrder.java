@@ -5,6 +5,8 @@ import io.sluicemq.api.message.Message;
 import io.sluicemq.api.message.RemovalReason;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.broker.queue.QueueCoordinator;
+import io.sluicemq.broker.queue.checkpoint.KeyOutline;
+import io.sluicemq.broker.queue.checkpoint.QueueSnapshot;
 import io.sluicemq.broker.queue.entry.QueueConsumer;
 import io.sluicemq.broker.queue.entry.QueueEntry;
 import io.sluicemq.broker.queue.index.PagedIndex;
@@ -14,6 +16,7 @@ import io.sluicemq.broker.resource.capacity.KeyShares;
 import io.sluicemq.broker.settings.options.FairnessOptions;
 import java.util.Collections;
 import java.util.Comparator;
+import java.util.Map;
 import java.util.Objects;
 import java.util.function.LongConsumer;
 import java.util.function.LongPredicate;
@@ -49,21 +52,22 @@ final class FairOrder implements DispatchOrder {
     private @Nullable Place missing;
     private boolean closed;
 
-    FairOrder(QueueCoordinator queue, FairnessOptions options) {
+    /** @param outlines by priority level, if the queue has just been recovered */
+    FairOrder(QueueCoordinator queue, FairnessOptions options, Map<Integer, KeyOutline> outlines) {
         this.queue = queue;
         this.ready = queue.ready();
         this.reader = new LaneReader(queue, this::resume);
         this.usage = new KeyUsageRecorder(queue, options.field());
         this.replacesGroups =
                 options.field().equals(Objects.requireNonNullElse(queue.options().groupHeader(), "JMSXGroupID"));
-        build(options);
+        build(options, outlines);
     }
 
     // ---- life cycle
 
-    private void build(FairnessOptions options) {
+    private void build(FairnessOptions options, Map<Integer, KeyOutline> outlines) {
         table = new LaneTable(queue, options, usage, this::resumeLater, this::onLaneLost);
-        assigner = new LaneAssigner(queue, table, this::resume);
+        assigner = new LaneAssigner(queue, table, outlines, this::resume);
         unsettled = new UnsettledKeys(queue, table);
         unsettled.countExisting(() -> {
             assigner.open();
@@ -81,7 +85,7 @@ final class FairOrder implements DispatchOrder {
 
     private void rebuild() {
         discard();
-        build(table.options());
+        build(table.options(), Map.of());
     }
 
     private void onLaneLost() {
@@ -455,7 +459,16 @@ final class FairOrder implements DispatchOrder {
         }
     }
 
-    // ---- compaction and reports
+    // ---- checkpoints, compaction and reports
+
+    /** Outlines the keys, unless most messages have no lane: recovery would read those twice. */
+    void addTo(QueueSnapshot snapshot) {
+        if (snapshot.acceptsKeys() && assigner.isOpen() && table.keys() <= KeyOutline.MAX_KEYS
+                && ready.size() - table.messages() <= table.messages()) {
+            KeyCensus census = new KeyCensus(table, unsettled, ready);
+            snapshot.addKeys(level -> census.outline(level, assigner.frontier(level)));
+        }
+    }
 
     @Override
     public void findPositions(LongPredicate candidate, LongConsumer found) {

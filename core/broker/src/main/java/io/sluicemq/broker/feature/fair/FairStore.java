@@ -5,11 +5,15 @@ import io.sluicemq.base.LoopOwned;
 import io.sluicemq.broker.queue.OrdinaryStore;
 import io.sluicemq.broker.queue.QueueCoordinator;
 import io.sluicemq.broker.queue.QueueStorage;
+import io.sluicemq.broker.queue.checkpoint.KeyOutline;
+import io.sluicemq.broker.queue.checkpoint.QueueSnapshot;
+import io.sluicemq.broker.queue.checkpoint.RecoveredMessages;
 import io.sluicemq.broker.queue.pending.DispatchOrder;
 import io.sluicemq.broker.queue.pending.QueueStore;
 import io.sluicemq.broker.settings.options.ArgumentReader;
 import io.sluicemq.broker.settings.options.FairnessOptions;
 import io.sluicemq.broker.settings.options.QueueOptions;
+import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
 /** The store of a queue that a policy can make fair at any time. It stores messages like any other. */
@@ -23,7 +27,10 @@ public final class FairStore extends OrdinaryStore {
 
         @Override
         public @Nullable DispatchOrder newOrder(QueueCoordinator queue) {
-            return queue.options().fairness() instanceof FairnessOptions options ? new FairOrder(queue, options) : null;
+            Map<Integer, KeyOutline> outlines = ((FairStore) queue.store()).takeOutlines();
+            return queue.options().fairness() instanceof FairnessOptions options
+                    ? new FairOrder(queue, options, outlines)
+                    : null;
         }
 
         @Override
@@ -40,9 +47,30 @@ public final class FairStore extends OrdinaryStore {
 
     private final QueueCoordinator queue;
 
+    /** By priority level, from the recovery of the queue until its start. */
+    private Map<Integer, KeyOutline> outlines = Map.of();
+
     private FairStore(QueueCoordinator queue) {
         super(queue);
         this.queue = queue;
+    }
+
+    @Override
+    public void addTo(QueueSnapshot snapshot) {
+        if (queue.order() instanceof FairOrder order) {
+            order.addTo(snapshot);
+        }
+    }
+
+    @Override
+    public void restore(RecoveredMessages recovered) {
+        outlines = recovered.keyOutlines();
+    }
+
+    private Map<Integer, KeyOutline> takeOutlines() {
+        Map<Integer, KeyOutline> taken = outlines;
+        outlines = Map.of();
+        return taken;
     }
 
     @Override

@@ -4,11 +4,13 @@ import io.sluicemq.api.message.Message;
 import io.sluicemq.base.Bound;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.broker.queue.QueueCoordinator;
+import io.sluicemq.broker.queue.checkpoint.KeyOutline;
 import io.sluicemq.broker.queue.entry.QueueEntry;
 import io.sluicemq.broker.queue.index.PagedIndex;
 import io.sluicemq.broker.queue.index.ReadyMessages;
 import io.sluicemq.broker.queue.paging.PagedBatch;
 import java.io.IOException;
+import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -26,16 +28,25 @@ final class LaneAssigner {
     private final LaneTable table;
     private final Runnable onAssigned;
     private final long[] frontiers;
+    /** By level; null unless a recovered backlog is being read. */
+    private final @Nullable EarlyAssigner[] early;
     private boolean open;
     private boolean scanning;
     private boolean limited;
 
-    LaneAssigner(QueueCoordinator queue, LaneTable table, Runnable onAssigned) {
+    /** @param outlines by level, if the queue has just been recovered */
+    LaneAssigner(QueueCoordinator queue, LaneTable table, Map<Integer, KeyOutline> outlines, Runnable onAssigned) {
         this.queue = queue;
         this.ready = queue.ready();
         this.table = table;
         this.onAssigned = onAssigned;
         this.frontiers = new long[ready.levels()];
+        this.early = new EarlyAssigner[ready.levels()];
+        outlines.forEach((level, outline) -> {
+            if (outline.fieldHash() == table.options().field().hashCode()) {
+                early[level] = new EarlyAssigner(queue, table, level, outline, () -> frontiers[level], onAssigned);
+            }
+        });
     }
 
     void open() {
@@ -51,14 +62,30 @@ final class LaneAssigner {
 
     void close() {
         open = false;
+        for (int level = 0; level < early.length; level++) {
+            closeEarly(level);
+        }
+    }
+
+    private void closeEarly(int level) {
+        if (early[level] instanceof EarlyAssigner ahead) {
+            ahead.close();
+            early[level] = null;
+        }
+    }
+
+    long frontier(int level) {
+        return frontiers[level];
     }
 
     private void skipGap(int level) {
         frontiers[level] = Math.min(ready.firstFrom(level, frontiers[level]), ready.nextSequence(level));
     }
 
+    /** Returns whether a message has a lane whenever it is ready. */
     boolean hasPassed(int level, long sequence) {
-        return sequence < frontiers[level];
+        return sequence < frontiers[level]
+                || (early[level] instanceof EarlyAssigner ahead && ahead.hasAssigned(sequence));
     }
 
     boolean isBehind(int level) {
@@ -73,16 +100,28 @@ final class LaneAssigner {
     void onAppended(Message message, int level, long sequence) {
         if (open && sequence == frontiers[level] && !table.memory().isShort()) {
             assign(message, level, sequence);
+        } else if (open && early[level] instanceof EarlyAssigner ahead) {
+            ahead.onAppended(message, sequence);
         }
     }
 
     private void assign(Message message, int level, long sequence) {
-        table.append(message, level, sequence);
+        if (!hasPassed(level, sequence)) {
+            table.append(message, level, sequence);
+        }
         frontiers[level] = sequence + 1;
     }
 
     /** Continues with the highest level that is behind; returns false if there is none, or memory is short. */
     boolean catchUp() {
+        for (int level = 0; level < early.length && open; level++) {
+            if (early[level] instanceof EarlyAssigner ahead) {
+                ahead.catchUp();
+                if (ahead.isOvertaken()) {
+                    closeEarly(level);
+                }
+            }
+        }
         if (table.messages() == ready.size()) {
             limited = false;
             return false;

@@ -8,6 +8,7 @@ import io.sluicemq.base.LoopOwned;
 import io.sluicemq.broker.queue.entry.QueueConsumer;
 import io.sluicemq.broker.queue.pending.QueueState;
 import io.sluicemq.broker.settings.options.FairnessOptions;
+import java.util.Collection;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -101,6 +102,10 @@ final class LaneTable {
 
     int keys() {
         return keys.size();
+    }
+
+    Collection<FairKey> allKeys() {
+        return keys.values();
     }
 
     int lanes() {
@@ -250,6 +255,14 @@ final class LaneTable {
             lane.setTail(newTail(lane));
         }
         requireNonNull(lane.tail()).add(sequence, secondOf(message));
+    }
+
+    /** Like {@link #append}, for a message that later calls of that method may precede. Returns its key. */
+    FairKey insert(Message message, int level, long sequence) {
+        FairKey key = keyOf(message);
+        requeue(key, message, level, sequence);
+        usage.onAssigned(key, message.bodyBytes());
+        return key;
     }
 
     private LaneTail newTail(KeyLane lane) {

@@ -6,6 +6,7 @@ import io.sluicemq.broker.queue.QueueCoordinator;
 import io.sluicemq.broker.queue.entry.QueueEntry;
 import java.util.ArrayDeque;
 import java.util.IdentityHashMap;
+import java.util.function.BiConsumer;
 import org.jspecify.annotations.Nullable;
 
 /** Remembers the key of each message that is in flight or in a redelivery delay, whose content may be paged out. */
@@ -118,6 +119,15 @@ final class UnsettledKeys {
             delayed = new IdentityHashMap<>(2);
         }
         return true;
+    }
+
+    int size() {
+        return inFlight.size() + delayed.size();
+    }
+
+    void forEach(BiConsumer<QueueEntry, FairKey> action) {
+        inFlight.forEach(action);
+        delayed.forEach(action);
     }
 
     void close() {

@@ -26,6 +26,7 @@ import java.util.Comparator;
 import java.util.List;
 import java.util.Objects;
 import java.util.PriorityQueue;
+import java.util.function.IntFunction;
 import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 
@@ -70,6 +71,7 @@ public final class QueueSnapshot {
         private long firstPagedSequence = Long.MAX_VALUE;
         private List<IndexBlock> blocks = List.of();
         private boolean keepsNumbers;
+        private @Nullable KeyOutline keys;
         private int nextBlock;
         private long nextSequence;
         private int next;
@@ -98,6 +100,8 @@ public final class QueueSnapshot {
     /** Collects and sorts the entries in memory. */
     private Job preparation = Job.NONE;
     private List<CompactLongIntMap.Cursor> pagedCounts = List.of();
+    /** The levels whose sequence numbers a recovery from this snapshot keeps. */
+    private List<PrioritySnapshot> storedLevels = List.of();
     private final List<PrioritySnapshot> levels = new ArrayList<>();
     private final IndexBlockCodec block = new IndexBlockCodec();
     /** Not copied: a position updated by compaction is equally valid. */
@@ -167,6 +171,9 @@ public final class QueueSnapshot {
         }
         QueueSnapshot snapshot = new QueueSnapshot(id, deliveredUpTo, failed, scheduled);
         snapshot.pagedCounts = journaled.counts().snapshot(forExport);
+        if (!forExport) {
+            snapshot.storedLevels = Arrays.stream(levels).filter(each -> each != null && each.keepsNumbers).toList();
+        }
         snapshot.preparation = pass.then(() -> {
             Arrays.stream(levels).filter(Objects::nonNull).forEach(snapshot.levels::add);
             return Job.<PrioritySnapshot>flatMap(snapshot.levels, each -> each::sortNext);
@@ -205,6 +212,16 @@ public final class QueueSnapshot {
     /** Includes the sequence numbers of the lowest level, and the next one even if the level is empty. */
     public void keepSequenceNumbers(long next) {
         keptNextSequence = next;
+    }
+
+    /** Returns whether the snapshot can include a {@link KeyOutline}. */
+    public boolean acceptsKeys() {
+        return !storedLevels.isEmpty();
+    }
+
+    /** @param outlines supplies the outline of a priority level */
+    public void addKeys(IntFunction<KeyOutline> outlines) {
+        storedLevels.forEach(each -> each.keys = outlines.apply(each.number));
     }
 
     /** Returns whether a section holds the time of a queue's clock, which differs between any two snapshots. */
@@ -304,6 +321,15 @@ public final class QueueSnapshot {
     }
 
     private void encodeNumbered(PrioritySnapshot at, ByteBuffer out) {
+        // Recovery numbers the earlier entries from 0, and pending dead letters are among them.
+        long shift = Math.max(0, at.residents.size() - at.firstPagedSequence);
+        if (at.keys instanceof KeyOutline keys) {
+            new IndexSection(id, at.number, at.nextSequence, IndexSection.NO_BLOCK,
+                    new BlockContents(List.of(), List.of())).encode(out, shift);
+            keys.from(at.firstPagedSequence, shift).encode(out);
+            at.keys = null;
+            return;
+        }
         List<IndexBlock> blocks = nextItems(at.blocks, at.nextBlock);
         List<IndexEntry> entries = new ArrayList<>();
         at.nextBlock += blocks.size();
@@ -311,9 +337,8 @@ public final class QueueSnapshot {
                 && !requireNonNull(at.index).listNext(IndexSection.MAX_ITEMS - blocks.size(), entries)) {
             level++;
         }
-        // Recovery numbers the earlier entries from 0, and pending dead letters are among them.
         new IndexSection(id, at.number, at.nextSequence, IndexSection.NO_BLOCK, new BlockContents(blocks, entries))
-                .encode(out, Math.max(0, at.residents.size() - at.firstPagedSequence));
+                .encode(out, shift);
     }
 
     private static <T> List<T> nextItems(List<T> all, int from) {

@@ -28,6 +28,7 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import java.util.TreeMap;
 import java.util.function.Consumer;
 import java.util.function.LongConsumer;
 import java.util.function.LongPredicate;
@@ -66,6 +67,7 @@ public class RecoveredMessages {
     private final Map<Long, DeadLetterMark> deadLetterMarks = new HashMap<>(0);
     private final List<RecoveredDeadLetter> deadLetters = new ArrayList<>(0);
     private final RecoveredHolds holds = new RecoveredHolds();
+    private final Map<Integer, KeyOutline> keyOutlines = new TreeMap<>();
 
     private boolean queueDeleted;
     private boolean paused;
@@ -247,7 +249,11 @@ public class RecoveredMessages {
     public void restore(ByteBuffer section, long checkpoint, @Nullable RecordSource records)
             throws MalformedRecordException {
         if (IndexSection.isAt(section)) {
-            restore(IndexSection.decode(section), checkpoint, records);
+            IndexSection index = IndexSection.decode(section);
+            restore(index, checkpoint, records);
+            if (section.hasRemaining()) {
+                keyOutlines.put(index.level(), KeyOutline.decode(section));
+            }
             return;
         }
         int kind = section.get();
@@ -288,6 +294,7 @@ public class RecoveredMessages {
             throws MalformedRecordException {
         if (section.replacedBlock() != IndexSection.NO_BLOCK) {
             requireNonNull(blocks).addRebuilt(section.replacedBlock(), section.contents().entries());
+            keyOutlines.clear(); // the entries have other sequence numbers
             return;
         }
         if (section.level() == IndexSection.SCHEDULED) {
@@ -375,6 +382,12 @@ public class RecoveredMessages {
     /** Returns the index blocks of the level of an {@link IndexSection}. */
     public List<IndexBlock> blocks(int level) {
         return blocks == null ? List.of() : blocks.of(level);
+    }
+
+    /** Returns the outlines of the levels that have kept their sequence numbers. Call after {@link #finish}. */
+    public Map<Integer, KeyOutline> keyOutlines() {
+        keyOutlines.keySet().removeIf(level -> blocks(level).isEmpty());
+        return keyOutlines.isEmpty() ? Map.of() : keyOutlines;
     }
 
     /** Returns the bytes of its messages' records that the queue accounts for. */
