@@ -107,14 +107,19 @@ final class FailingJobs {
             declare("jobs-" + i, Map.of());
             publish("jobs-" + i, 0, JOBS_PER_CRASH, number -> number % KEYS);
         }
+        crashOnEach(queues, HELD_JOBS / 10, HELD_JOBS / 10); // fills each queue's share of memory
         long before = broker.liveHeapBytes();
+        crashOnEach(queues, 0, HELD_JOBS);
+        check("at least " + queues * HELD_JOBS + " returned to " + queues + " queues, from a tenth of them", before);
+    }
+
+    private void crashOnEach(int queues, int prefetch, int jobs) throws Exception {
         for (int i = 0; i < queues; i++) {
             try (Connection worker = RealClients.rabbitMq(broker).newConnection("worker")) {
-                await(consume(worker, "jobs-" + i, 0, (_, _, _) -> {}), HELD_JOBS);
+                await(consume(worker, "jobs-" + i, prefetch, (_, _, _) -> {}), jobs);
             }
             out.queueDelete(out.queueDeclare().getQueue());
         }
-        check("at least " + queues * HELD_JOBS + " returned to " + queues + " queues", before);
     }
 
     private void check(String state, long beforeBytes) throws IOException {
