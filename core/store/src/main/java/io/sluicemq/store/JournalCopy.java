@@ -122,10 +122,7 @@ public final class JournalCopy {
         for (JournalManifest.Segment segment : wanted.segments().reversed()) {
             if (!sealed.contains(segment.start())) {
                 long sizeBytes = present.getOrDefault(segment.fileName(), -1L);
-                long unwritten = segment.usedBytes()
-                        - fetched.getOrDefault(segment.start(), committedBytes(segment, sizeBytes));
-                if (!makeRoom(wanted, Math.max(unwritten, segment.sizeBytes() - Math.max(0, sizeBytes)),
-                        reservedBytes)) {
+                if (!makeRoom(wanted, missingBytes(segment, sizeBytes), reservedBytes)) {
                     return false;
                 }
                 fetchSegment(wanted, segment, source, sizeBytes);
@@ -135,6 +132,12 @@ public final class JournalCopy {
             disk.syncDirectory();
         }
         return true;
+    }
+
+    /** A file that cannot be resumed is either reused or replaced, so its present size needs no further space. */
+    private long missingBytes(JournalManifest.Segment segment, long sizeBytes) {
+        long resumed = fetched.getOrDefault(segment.start(), committedBytes(segment, sizeBytes));
+        return Math.max(resumed == 0 ? 0 : segment.usedBytes() - resumed, segment.sizeBytes() - Math.max(0, sizeBytes));
     }
 
     /**

@@ -174,6 +174,18 @@ class JournalCopyTest {
     }
 
     @Test
+    void shouldNeedNoSpaceForTheSegmentsThatAnEarlierProcessHasFetched() throws IOException {
+        fillSegments(4);
+        advance(new JournalCopy(target, null));
+        target.setCapacityBytes(target.usedBytes());
+        JournalCopy restarted = new JournalCopy(target, null);
+
+        advance(restarted);
+
+        verifyAll(restarted);
+    }
+
+    @Test
     void shouldKeepItsCopyIfTheSourceDoesNotFit() throws IOException {
         JournalCopy copy = new JournalCopy(target, copyAndRefill(9));
         target.setCapacityBytes(target.usedBytes() * 8 / 6);
