@@ -310,6 +310,11 @@ final class SocketAccount implements KernelSendQueue.Listener {
         return budget.isOverCapacity() && isExhausted();
     }
 
+    /** Returns whether so much input counts, and all sockets together exceed the capacity by a quarter. */
+    boolean endangersPool(int heldInputBytes) {
+        return heldInputBytes > INPUT_BLOCK_BYTES && budget.isFarOverCapacity();
+    }
+
     boolean hasUnsentOutput() {
         return outputBytes > 0;
     }

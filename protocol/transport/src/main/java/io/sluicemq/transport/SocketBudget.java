@@ -212,6 +212,10 @@ public final class SocketBudget {
         return bufferedBytes.get() > limits.bufferBytes();
     }
 
+    boolean isFarOverCapacity() {
+        return bufferedBytes.get() - limits.bufferBytes() > limits.bufferBytes() / 4;
+    }
+
     /** Reserves memory for input that a stream invites. It is charged only if it arrives after reading has paused. */
     boolean tryReserveCredit(int bytes) {
         if (creditBytes.addAndGet(bytes) <= limits.bufferBytes() / 8) {

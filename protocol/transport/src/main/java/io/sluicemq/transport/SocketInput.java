@@ -64,9 +64,13 @@ final class SocketInput {
         limitHeldInput(input.readableBytes());
     }
 
-    /** Netty reads all remaining input of a socket that its peer has closed, even while reading is paused. */
+    /**
+     * Netty reads all remaining input of a socket that its peer has closed, even while reading is paused. Thousands of such
+     * sockets can exhaust the pool although each holds little, so the allowance of each ends when their sum is too large.
+     */
     void limitHeldInput(int heldBytes) {
-        if (heldBytes > MAX_PAUSED_INPUT_BYTES && !acceptsInput() && !connection.isClosing()) {
+        if (!acceptsInput() && !connection.isClosing()
+                && (heldBytes > MAX_PAUSED_INPUT_BYTES || account.endangersPool(heldBytes))) {
             chargeInput();
             if (account.isExhausted()) {
                 account.abortForMemory();

@@ -50,6 +50,10 @@ class CrowdMemoryTest {
     private static final int CROWD = 2500;
     private static final int QOS_1 = 2;
     private static final int QOS_1_RETAINED = 3;
+    private static final String BLOCKING_QUEUE = """
+            address-settings:
+              - {match: blocked, max-size-messages: 1, address-full-policy: block}
+            """;
 
     /** @param container the memory of the whole process, which sizes direct memory and the kernel's send queues */
     private static BrokerProcess.Builder builder(String container) throws IOException {
@@ -281,10 +285,8 @@ class CrowdMemoryTest {
     @Tag("extended")
     @ValueSource(strings = {"incomplete", "blocked", "uncommitted", "accepted"})
     void shouldBoundTheMessagesOfProducers(String state) throws Exception {
-        try (ExhaustedBroker broker = ExhaustedBroker.start(builder("8g"), """
-                address-settings:
-                  - {match: blocked, max-size-messages: 1, address-full-policy: block}
-                """); StalledSockets producers = new StalledSockets()) {
+        try (ExhaustedBroker broker = ExhaustedBroker.start(builder("8g"), BLOCKING_QUEUE);
+                StalledSockets producers = new StalledSockets()) {
             List<Socket> sockets = inParallel(CROWD,
                     _ -> openStomp(broker, producers, state.equals("uncommitted") ? "BEGIN\ntransaction:t\n\n\0" : ""));
 
@@ -295,6 +297,22 @@ class CrowdMemoryTest {
             }
 
             assertLiveHeapBounded(broker);
+        }
+    }
+
+    @Test
+    @Tag("extended")
+    void shouldBoundTheBlockedMessagesOfProducersThatHaveLeft() throws Exception {
+        try (ExhaustedBroker broker = ExhaustedBroker.start(builder("8g"), BLOCKING_QUEUE);
+                StalledSockets producers = new StalledSockets()) {
+            for (Socket socket : inParallel(CROWD, _ -> openStomp(broker, producers, ""))) {
+                write(socket, "SEND\ndestination:/queue/blocked\n\n" + "x".repeat(120_000) + "\0");
+                socket.shutdownOutput();
+            }
+
+            assertLiveHeapBounded(broker);
+            assertThat(broker.process().log()).as("direct memory has sufficed")
+                    .noneMatch(line -> line.contains("SMQ2005"));
         }
     }
 
