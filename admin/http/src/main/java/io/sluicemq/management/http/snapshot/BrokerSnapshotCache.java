@@ -80,15 +80,24 @@ public final class BrokerSnapshotCache {
 
     /** Discards all cached snapshots. */
     public void expire() {
-        List.of(definitions, busiest, pressure, addresses, connections, subscriptions, verdict)
-                .forEach(SingleFlightCache::expire);
-        sortEntries.clear();
+        expireQueueSnapshots();
+        connections.expire();
         totals.clear();
     }
 
+    private void expireQueueSnapshots() {
+        List.of(definitions, busiest, pressure, addresses, subscriptions, verdict).forEach(SingleFlightCache::expire);
+        sortEntries.clear();
+    }
+
+    /** No load replaces a snapshot on a small broker, so it would retain deleted queues and their closed connections. */
     private boolean hasManyQueues(ApiRequest call) {
-        return broker.virtualHosts().stream().mapToInt(host -> call.readOrElse(host, broker::queueCount, 0)).sum()
-                > CACHE_THRESHOLD;
+        int queues =
+                broker.virtualHosts().stream().mapToInt(host -> call.readOrElse(host, broker::queueCount, 0)).sum();
+        if (queues <= CACHE_THRESHOLD) {
+            expireQueueSnapshots();
+        }
+        return queues > CACHE_THRESHOLD;
     }
 
     private <T> T get(ApiRequest call, boolean useCache, SingleFlightCache<T> cache, Supplier<T> loader) {

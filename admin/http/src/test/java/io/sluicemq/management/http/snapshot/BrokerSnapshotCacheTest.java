@@ -25,6 +25,8 @@ class BrokerSnapshotCacheTest {
             new ApiRequest(Map.of(), Map.of(), Map.of(), new byte[0], null, "", () -> hosts,
                     new ManagementShares(new ResourceRegistry(), 32, 1 << 20), Duration.ofSeconds(20));
 
+    private int queuesPerHost = BrokerSnapshotCache.CACHE_THRESHOLD + 1;
+
     private final BrokerAdmin largeBroker = (BrokerAdmin) Proxy.newProxyInstance(
             getClass().getClassLoader(), new Class<?>[] {BrokerAdmin.class},
             (_, method, arguments) -> switch (method.getName()) {
@@ -32,12 +34,12 @@ class BrokerSnapshotCacheTest {
                 case String name when name.startsWith("queue") && arguments[0].equals("deleted") ->
                     throw new OperationRejectedException(
                             new BrokerError.NotFound(BrokerError.Kind.VIRTUAL_HOST, "deleted", "deleted"));
-                case "queueCount" -> BrokerSnapshotCache.CACHE_THRESHOLD + 1;
+                case "queueCount" -> queuesPerHost;
                 case "queues", "queuesByName" -> {
                     scannedHosts.add(arguments[0]);
                     yield List.of();
                 }
-                case "consumers", "connections" -> CompletableFuture.completedFuture(List.of());
+                case "addresses", "consumers", "connections" -> CompletableFuture.completedFuture(List.of());
                 case "messageRates" -> CompletableFuture.completedFuture(MessageRates.NONE);
                 default -> throw new AssertionError("unexpected call: " + method);
             });
@@ -49,6 +51,19 @@ class BrokerSnapshotCacheTest {
 
         cache.queues(call, List.of("shop"));
         cache.totals(call, hosts);
+
+        assertThat(scannedHosts).containsExactly("/", "shop", "/", "shop");
+    }
+
+    @Test
+    void shouldDiscardEverySnapshotOfQueuesOnceTheBrokerIsSmall() {
+        BrokerSnapshotCache cache = new BrokerSnapshotCache(largeBroker);
+        cache.queues(call, hosts);
+
+        queuesPerHost = 1;
+        cache.addresses(call);
+        queuesPerHost = BrokerSnapshotCache.CACHE_THRESHOLD + 1;
+        cache.queues(call, hosts);
 
         assertThat(scannedHosts).containsExactly("/", "shop", "/", "shop");
     }
