@@ -98,7 +98,7 @@ class FastConsumer(Column):
             producer = cell.start_producer(10_000_000 // cell.row.job_bytes)
             cell.await_state(lambda: cell.jobs("sent", producer), "the producer has sent a job")
             threading.Timer(0.2, cell.clear_flag, ["hold"]).start()
-            crowds.consume(channel, queue, self.MESSAGES, self.PER_SECOND)
+            crowds.consume(channel, queue, self.MESSAGES, lambda: self.PER_SECOND)
             if len(cell.jobs("sent", producer)) < 2:
                 raise OracleFailed("not reached", "the producer sent nothing while the consumer had its backlog")
             if cell.row.has_session:
@@ -110,15 +110,15 @@ class FastConsumer(Column):
 
 class Burst(Column):
     name = "burst"
-    description = ("The disk writes 10 MB/s. A burst of 120 MB goes to 20 temporary subscribers that each read 1 MB/s, so paging "
-                   "falls behind. Every subscriber must receive everything. The heap has 96 MiB.")
+    description = ("The disk writes 10 MB/s. A burst of 100 MB goes to 20 temporary subscribers that each read 50 kB/s while it lasts. "
+                   "Every subscriber must receive everything. The heap has 96 MiB.")
     memory = "-Xmx96m"
     slow_disk = True
     vhost = "shared"
     has_peer = False
-    SUBSCRIBERS, MESSAGES = 20, 120
+    SUBSCRIBERS, MESSAGES = 20, 100
 
-    def subscribe(self, connection, topic):
+    def subscribe(self, connection, topic, sent):
         channel = connection.channel()
         queue = channel.queue_declare("", exclusive=True).method.queue
         channel.queue_bind(queue, "amq.topic", topic)
@@ -126,17 +126,24 @@ class Burst(Column):
         def read():
             try:
                 with connection:
-                    crowds.consume(channel, queue, self.MESSAGES, 20)
+                    crowds.consume(channel, queue, self.MESSAGES, lambda: 50 if sent.is_set() else 1)
             except pika.exceptions.AMQPError as error:
                 raise OracleFailed("lost", f"the broker ended a subscriber of the burst: {error!r}") from error
 
         return Background(read)
 
+    def publish(self, topics, sent):
+        try:
+            crowds.flood(self.broker, self.vhost, "amq.topic", topics, 50_000, self.MESSAGES)
+        finally:
+            sent.set()
+
     def episode(self, cells):
         each(cells, start_traffic)
         paged, topics = self.broker.paged_bytes(), [f"burst.{number}" for number in range(self.SUBSCRIBERS)]
-        subscribers = [self.subscribe(crowds.connect(self.broker, self.vhost), topic) for topic in topics]
-        burst = Background(crowds.flood, self.broker, self.vhost, "amq.topic", topics, 50_000, self.MESSAGES)
+        sent = threading.Event()
+        subscribers = [self.subscribe(crowds.connect(self.broker, self.vhost), topic, sent) for topic in topics]
+        burst = Background(self.publish, topics, sent)
         each(cells, Cell.serve_batch)
         burst.finish()
         for subscriber in subscribers:

@@ -143,7 +143,7 @@ class Devices:
 
 
 def consume(channel, queue, count, per_second):
-    """Takes exactly `count` messages, and catches up after a delay of up to 50 ms."""
+    """Takes exactly `count` messages at the rate that the function returns, and catches up after a delay of up to 50 ms."""
     channel.basic_qos(prefetch_count=10)
     due = time.monotonic()
     for number, (method, _, _) in enumerate(channel.consume(queue, inactivity_timeout=DEADLINE_SECONDS), 1):
@@ -152,6 +152,6 @@ def consume(channel, queue, count, per_second):
         channel.basic_ack(method.delivery_tag)
         if number == count:
             return
-        due = max(due + 1 / per_second, time.monotonic() - 0.05)
+        due = max(due + 1 / per_second(), time.monotonic() - 0.05)
         time.sleep(max(0, due - time.monotonic()))
     raise OracleFailed("lost", f"the broker cancelled the consumer of {queue}")

@@ -39,7 +39,7 @@ def generate(results):
         "results": "\n\n".join(filter(None, [
             table(["Row", *(f"`{name}`" for name in COLUMNS)],
                   [[f"`{row.name}`", *(verdict(results, row, column) for column in COLUMNS.values())] for row in ROWS.values()]),
-            runs and f"These results were measured on {', '.join(runs)}.", "\n".join(failures)])),
+            runs and f"These results were measured on {'; '.join(runs)}.", "\n".join(failures)])),
         "rows": table(["Row", "Application"], [[f"`{row.name}`", row.description] for row in ROWS.values()]),
         "columns": table(["Column", "Episode"], [[f"`{column.name}`", column.description] for column in COLUMNS.values()])}
     return re.sub(r"(?s)<!-- (\w+):begin -->.*?<!-- \1:end -->",
