@@ -57,6 +57,11 @@ final class EarlyAssigner {
         this.onAssigned = onAssigned;
     }
 
+    /** Returns whether it is reading, and will report the end of that. */
+    boolean isBusy() {
+        return busy;
+    }
+
     boolean hasAssigned(long sequence) {
         return assigned.contains(sequence);
     }

@@ -128,7 +128,8 @@ final class LaneAssigner {
         }
         for (int level = ready.highest(); level >= 0; level--) {
             if (isBehind(level)) {
-                return scan(level, false);
+                // The small keys are read first. An idle consumer still causes a scan.
+                return (early[level] instanceof EarlyAssigner ahead && ahead.isBusy()) || scan(level, false);
             }
         }
         return false;
