@@ -73,15 +73,19 @@ final class FailingJobs {
             check(messages + " delayed, from a fifth of them", before);
         }
         broker.httpSend("DELETE", POLICY, "");
+        awaitReady("delayed", messages + 1);
+        check(messages + " returned after their delay", before);
+        drainInOrder(messages);
+    }
+
+    private void awaitReady(String queue, int messages) throws Exception {
         long deadline = System.nanoTime() + TimeUnit.SECONDS.toNanos(TestDeadline.WORKLOAD_SECONDS);
-        while (out.messageCount("delayed") <= messages) {
+        while (out.messageCount(queue) < messages) {
             if (System.nanoTime() - deadline > 0) {
-                throw new AssertionError("only " + out.messageCount("delayed") + " messages have returned");
+                throw new AssertionError("only " + out.messageCount(queue) + " messages are ready in " + queue);
             }
             Thread.sleep(100);
         }
-        check(messages + " returned after their delay", before);
-        drainInOrder(messages);
     }
 
     private void drainInOrder(int messages) throws Exception {
@@ -118,6 +122,7 @@ final class FailingJobs {
             try (Connection worker = RealClients.rabbitMq(broker).newConnection("worker")) {
                 await(consume(worker, "jobs-" + i, prefetch, (_, _, _) -> {}), jobs);
             }
+            awaitReady("jobs-" + i, JOBS_PER_CRASH);
             out.queueDelete(out.queueDeclare().getQueue());
         }
     }
