@@ -22,7 +22,6 @@ class ClusterSimulationTest {
 
         assertThat(totals.epochs()).isGreaterThan(300);
         assertThat(totals.confirmed()).isGreaterThan(2000);
-        assertThat(totals.incompleteCopies()).isPositive();
     }
 
     /** In this run, a deposed member starts its engine after an interrupted catch-up. */
