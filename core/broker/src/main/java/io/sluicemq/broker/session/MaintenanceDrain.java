@@ -101,7 +101,7 @@ public final class MaintenanceDrain implements QueueConsumer.Drain {
      */
     boolean stops(QueueProxy queue, QueueConsumer consumer) {
         return consumer.isWorker() && consumer.isLocal() && !consumer.isPresettled() && !queue.spec().exclusive()
-                && !queue.spec().autoDelete() && (queue.spec().durable() || scope.relayNode != null);
+                && !queue.spec().autoDelete() && (queue.spec().durable() || !scope.equals(Scope.ALL));
     }
 
     private CompletableFuture<?> stopDeliveries(SessionRegistry registry) {

@@ -180,9 +180,15 @@ class MaintenanceDrainTest {
         assertThat(confirmed).isCompletedWithValue(true);
     }
 
-    @Test
-    void shouldDrainAVirtualHostBeforeItIsFrozenForAMove() {
-        TestConsumer consumer = worker.consumes("jobs", 1);
+    /** A move also transfers the queues that are not durable. */
+    @ParameterizedTest
+    @CsvSource({"true", "false"})
+    void shouldDrainAVirtualHostBeforeItIsFrozenForAMove(boolean durable) {
+        worker.<QueueStatus>asks(reply -> worker.client.topology()
+                .declareQueue(new QueueSpec("moved", durable, false, false, Map.of()), reply)).result();
+        producer.publishesConfirmed(TestBroker.persistent("", "moved", "running")).result();
+        producer.publishesConfirmed(TestBroker.persistent("", "moved", "waiting")).result();
+        TestConsumer consumer = worker.consumes("moved", 1);
         worker.mayBeClosed = true;
         producer.mayBeClosed = true;
 
