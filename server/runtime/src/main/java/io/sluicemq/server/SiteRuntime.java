@@ -144,11 +144,16 @@ final class SiteRuntime implements SourceSite.SiteDocuments {
     void setFenced(boolean fenced, boolean force, boolean drain) {
         EngineRuntime engine = runtime.requireServing();
         if (fenced) {
+            AtomicBoolean drained = new AtomicBoolean();
             try {
-                source.fence(force, () -> engine.drainClients("a fence",
-                        drain ? runtime.drainTimeout() : Duration.ZERO, runtime.failure()));
+                source.fence(force, () -> {
+                    drained.set(true);
+                    engine.drainClients("a fence", drain ? runtime.drainTimeout() : Duration.ZERO, runtime.failure());
+                });
             } finally {
-                engine.cancelDrain(); // a fence that could not be stored has closed no client
+                if (drained.get()) { // a refused fence must not cancel the drain of a stop or a transfer
+                    engine.cancelDrain(); // a fence that could not be stored has closed no client
+                }
             }
         } else if (source.liftFence(force)) {
             runtime.node().ifPresent(node -> node.cluster().stepDown("the fence was lifted"));

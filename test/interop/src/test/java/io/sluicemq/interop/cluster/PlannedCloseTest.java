@@ -4,6 +4,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
 import com.rabbitmq.client.Channel;
+import io.sluicemq.adminapi.ApiJson;
+import io.sluicemq.adminclient.AdminSocketClient;
 import io.sluicemq.harness.BrokerProcess;
 import io.sluicemq.harness.EmbeddedCluster;
 import io.sluicemq.harness.JmsLibrary;
@@ -78,6 +80,8 @@ class PlannedCloseTest {
                 ? () -> cluster.admin("a").transfer("c")
                 : () -> cluster.node(action).drainAndStop(new CompletableFuture<>()), Thread.ofPlatform()::start);
         await().until(() -> WhyCommand.waits(leader).containsKey("maintenance"));
+        assertThat(AdminSocketClient.request(cluster.data("a"), "POST", "/api/fence", ApiJson.object()).status())
+                .as("a refused fence, which must not end the drain").isEqualTo(409);
         EmbeddedCluster.publish(producer, jobs, "during the drain");
         for (Session transaction : transactions) {
             transaction.commit();
