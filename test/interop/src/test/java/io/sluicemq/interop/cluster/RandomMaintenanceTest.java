@@ -41,6 +41,8 @@ class RandomMaintenanceTest {
 
     private static final int PUBLISHED_PER_ROUND = 40;
     private static final int RECEIVED_PER_STEP = 5;
+    /** The consumers hold their prefetched messages on purpose. */
+    private static final String SHORT_DRAIN = "limits: {drain-timeout: 200ms}\n";
 
     private interface Maintenance {
         void run() throws Exception;
@@ -60,7 +62,7 @@ class RandomMaintenanceTest {
     void shouldDiscardNothingInTheTransfersRestartsAndFencesOfACluster() throws Exception {
         List<String> nodes = List.of("a", "b", "c");
         try (EmbeddedCluster cluster = new EmbeddedCluster(directory, "a", "b", "c")) {
-            cluster.rootKeys = "standby: {port: HTTP_PORT}\n";
+            cluster.rootKeys = "standby: {port: HTTP_PORT}\n" + SHORT_DRAIN;
             cluster.startAll();
             Supplier<String> follower = () -> nodes.get((nodes.indexOf(leader) + 1 + random.nextInt(2)) % 3);
             List<Maintenance> operations = List.of(
@@ -85,7 +87,7 @@ class RandomMaintenanceTest {
 
     @Test
     void shouldDiscardNothingInTheMovesAndRestartsOfShards() throws Exception {
-        try (ShardedBrokers shards = ShardedBrokers.start(directory, "", "a", "b")) {
+        try (ShardedBrokers shards = ShardedBrokers.start(directory, SHORT_DRAIN, "a", "b")) {
             Supplier<String> other = () -> holder.equals("a") ? "b" : "a";
             List<Maintenance> operations = List.of(
                     () -> shards.restart(holder),

@@ -105,7 +105,7 @@ class ShardMoveTest {
 
     @Test
     void shouldCountNoFailedDeliveryForAMoveOrTheStopOfEitherShard() throws Exception {
-        start("", "a", "b");
+        start("limits: {drain-timeout: none}\n", "a", "b");
         Channel relayed = declare("b", "once", Map.of("x-queue-type", "quorum", "x-delivery-limit", 0));
         publish(relayed, "once", PERSISTENT, "kept");
         assertThat(relayed.basicGet("once", false)).isNotNull();
@@ -158,7 +158,8 @@ class ShardMoveTest {
 
     @Test
     void shouldKeepMessagesBindingsAndDuplicateIdsThereAndBackAgain() throws Exception {
-        start("address-settings: [{match: fan, max-size-messages: 1, address-full-policy: fail}]\n", "a", "b");
+        start("address-settings: [{match: fan, max-size-messages: 1, address-full-policy: fail}]\n"
+                + "limits: {drain-timeout: none}\n", "a", "b");
         AMQP.BasicProperties identified = PERSISTENT.builder().headers(Map.of("_AMQ_DUPL_ID", "1")).build();
         byte[] large = new byte[3 << 20];
         new Random(1).nextBytes(large);
