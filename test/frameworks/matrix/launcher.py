@@ -9,7 +9,7 @@ import threading
 from pathlib import Path
 
 from applications import JAVA, compile_java, download, require, spring_libraries
-from harness import HERE
+from harness import HERE, expect
 
 SOURCES = Path(__file__).resolve().parent / "programs"
 OUTPUT = HERE / "target" / "matrix"
@@ -60,6 +60,7 @@ class Launcher:
         self.processes = {}
         self.hosted = {}
         self.lock = threading.RLock()
+        self.is_stopped = False
 
     def spawn(self, key, arguments, log):
         with open(log, "a") as output:
@@ -72,6 +73,8 @@ class Launcher:
 
     def start(self, key, program, role, arguments, log):
         with self.lock:
+            # The threads of an interrupted run are still running, and nothing would stop their programs.
+            expect(not self.is_stopped, "the run has ended")
             if program not in JAVA_PROGRAMS:
                 self.spawn(key, [*command(program), role, *arguments], log)
                 return
@@ -94,6 +97,8 @@ class Launcher:
         self.stop("work")
 
     def stop_all(self):
-        self.hosted.clear()
-        for key in list(self.processes):
-            self.stop(key)
+        with self.lock:
+            self.is_stopped = True
+            self.hosted.clear()
+            for key in list(self.processes):
+                self.stop(key)
