@@ -168,6 +168,30 @@ class OrphanedPublishTest {
     }
 
     @Test
+    void shouldKeepTheKeysOfOrphanedPublishesToAFairQueue() {
+        operator.declaresDurable("fair", Map.of("x-fairness-key", "@routing-key"));
+        operator.binds("amq.fanout", "fair");
+        limits(blocks("fair").with(MAX_SIZE_MESSAGES, 20L));
+        IntStream.range(0, 16).forEach(i -> operator.publishes(message("amq.fanout", "large", "" + i)));
+        Script script = script();
+        IntStream.range(0, 5).forEach(i -> script.send(message("amq.fanout", "small", i + PADDING)));
+        script.exits();
+        broker.advanceMillis(200);
+        assertThat(operator.depth("fair")).isEqualTo(17);
+
+        TestConsumer worker = operator.consumes("fair", 0);
+        for (int i = 0; i < worker.deliveries.size(); i++) {
+            if (worker.deliveries.get(i).message().routingKey().equals("small")) {
+                worker.settles(i, Outcome.ACCEPTED);
+            }
+        }
+
+        assertThat(worker.deliveries).hasSize(21);
+        broker.advanceMillis(200);
+        assertThat(count(Counter.ORPHANED_BYTES)).isZero();
+    }
+
+    @Test
     void shouldWaitForTheEndOfAnAlarm() {
         limits();
         memoryAlarm(true);

@@ -434,7 +434,7 @@ final class PublishRequest extends MessageAdmissionRequest implements PublishDef
                 && spool.tryAcquire(message().sizeBytes())) {
             location = Location.SPOOL;
             long largeBefore = MemoryBudget.largePart(memoryBytes);
-            int overheadBytes = ENTRY_BYTES + (hasPredecessor() ? 0 : WAIT_BYTES);
+            int overheadBytes = ENTRY_BYTES + (hasPredecessor() ? 0 : WAIT_BYTES) + rememberKey(null);
             memoryBytes += overheadBytes;
             admission().charge(overheadBytes, MemoryBudget.largePart(memoryBytes) - largeBefore);
             spool.add(this);
