@@ -23,6 +23,7 @@ import io.sluicemq.broker.journal.JournalRecordType;
 import io.sluicemq.broker.settings.AddressConfigKeys;
 import io.sluicemq.broker.settings.AddressRule;
 import io.sluicemq.broker.settings.AddressSettings;
+import io.sluicemq.store.JournalOptions;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -367,6 +368,27 @@ class ScheduledRedeliveryTest {
 
         assertThat(topologyBytes() - before).isLessThan(16L * count);
         assertThat(broker.queue("q").gauges().residentMessages()).isLessThanOrEqualTo(4097);
+        assertThat(drain()).map(TestBroker::text).isEqualTo(numbers(count));
+    }
+
+    /** The first leaf of returned messages ends with messages that were never delivered, so its range spans all others. */
+    @ParameterizedTest
+    @ValueSource(booleans = {false, true})
+    void shouldStoreTheIndexEntriesOfReturnedMessages(boolean fair) {
+        int count = 24_000;
+        use(JournaledTestBroker.open(new JournaledTestBroker.Setup(1, JournalOptions.defaults()).withMemory(32 << 20)));
+        client.declaresDurable("q", fair ? FAIR : Map.of());
+        client.binds("amq.fanout", "q");
+        IntStream.range(0, 40).forEach(i -> client.declaresDurable("idle" + i, Map.of())); // reduces its share of memory
+        publish(0, count, i -> job("a", i, true));
+        TestConsumer worker = consume(20_000, _ -> {});
+        cancel(worker);
+        assertThat(worker.deliveries).hasSize(20_000);
+
+        client.settlesAll(worker.deliveries, Outcome.REQUEUED).result();
+
+        assertThat(broker.queue("q").gauges().memoryBytes() - broker.queue("q").gauges().residentBytes())
+                .isLessThan(256 << 10);
         assertThat(drain()).map(TestBroker::text).isEqualTo(numbers(count));
     }
 

@@ -21,6 +21,7 @@ final class StoredReadyIndex extends StoredIndex {
     /** The loaded leaves that have not changed, so that a scan stores them again without a write. */
     private final List<IndexBlock> unchanged = new ArrayList<>(0);
     private PagedIndex.@Nullable Range lastLoaded;
+    private int lastLoadedEntries;
     private boolean merging;
 
     /** Where a pass that ran out of time continues, so that it does not visit the retained entries again. */
@@ -84,6 +85,7 @@ final class StoredReadyIndex extends StoredIndex {
                 && entries.stream().anyMatch(each -> each.expiresAtMillis() == leaf.earliestMillis());
         index.insertAll(entries);
         lastLoaded = new PagedIndex.Range(leaf.firstSequence(), leaf.lastSequence());
+        lastLoadedEntries = entries.size();
         if (reusable) {
             unchanged.add(leaf);
         } else {
@@ -98,6 +100,9 @@ final class StoredReadyIndex extends StoredIndex {
         List<IndexEntry> head = index.collect(Long.MIN_VALUE, firstFrom(Long.MIN_VALUE) - 1, leafEntries);
         if (!head.isEmpty()) {
             kept.add(new PagedIndex.Range(Long.MIN_VALUE, head.getLast().sequence()));
+        }
+        if (lastLoaded != null && hasMoreThan(lastLoaded, lastLoadedEntries + 2 * leafEntries)) {
+            lastLoaded = null; // its range has a gap, into which any number of messages can be requeued
         }
         if (lastLoaded != null) {
             kept.add(lastLoaded);
@@ -115,6 +120,10 @@ final class StoredReadyIndex extends StoredIndex {
         }
         writeLeaves(kept, leafEntries);
         index.onTrimmed(leafEntries);
+    }
+
+    private boolean hasMoreThan(PagedIndex.Range range, int entries) {
+        return index.collect(range.first(), range.last(), entries + 1).size() > entries;
     }
 
     private void unload(IndexBlock leaf) {
