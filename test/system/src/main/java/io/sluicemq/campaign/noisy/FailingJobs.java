@@ -22,6 +22,11 @@ final class FailingJobs {
     private static final int JOBS_PER_CRASH = 90_000;
     /** A worker without a prefetch limit receives at least this many jobs before its memory limit stops it. */
     private static final int HELD_JOBS = 60_000;
+    /**
+     * The queues divide a quarter of message memory for their caches, whose use varies by more than the allowed growth.
+     * Idle queues take most of it, so that the check measures the memory that no share bounds.
+     */
+    private static final int IDLE_QUEUES_PER_QUEUE = 7;
     private static final int KEYS = 10;
     private static final long MAX_GROWTH_BYTES = 8 << 20;
     private static final String POLICY = "/api/policies/%2F/delay";
@@ -107,6 +112,9 @@ final class FailingJobs {
 
     /** On each queue in turn, a worker without a prefetch limit takes the jobs and disconnects. */
     private void crashWorkers(int queues) throws Exception {
+        for (int i = 0; i < queues * IDLE_QUEUES_PER_QUEUE; i++) {
+            declare("idle-" + i, Map.of());
+        }
         for (int i = 0; i < queues; i++) {
             declare("jobs-" + i, Map.of());
             publish("jobs-" + i, 0, JOBS_PER_CRASH, number -> number % KEYS);
