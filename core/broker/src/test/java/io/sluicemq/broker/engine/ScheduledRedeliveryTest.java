@@ -404,4 +404,28 @@ class ScheduledRedeliveryTest {
         assertThat(topology.used()).isLessThan(topology.capacity());
         assertEachFailed(drain(), 1);
     }
+
+    @Test
+    void shouldNotCountAMessageOfTheSharedLaneAgainstItsOwnKey() {
+        start(1 << 20, DELAY_MILLIS, FAIR);
+        TestConsumer worker = consume(50, each -> each.settle(Outcome.REQUEUED));
+        publish(0, COUNT, i -> FairQueueTest.keyed("key" + i, "k" + i, true, 0, Message.NO_TTL));
+        cancel(worker);
+        var topology = broker.engine.context(0).memory().budget().of(Resource.TOPOLOGY_MEMORY);
+        long capacity = topology.capacity();
+        topology.capacity(topology.used() + (64 << 10));
+        pass(DELAY_MILLIS);
+        topology.capacity(capacity);
+        assertThat(broker.queue("q").gauges().fairness(1).largestKeys().getFirst().ready()).isGreaterThan(500);
+
+        TestConsumer selective =
+                client.consumes(ConsumerFilterTest.spec("q", new ConsumerFilterTest.Every(500, 499), false));
+        client.does(() -> selective.port.limit(10));
+        assertThat(selective.deliveries).hasSize(COUNT / 500);
+        client.settlesAll(selective.deliveries, Outcome.ACCEPTED).result();
+        cancel(selective);
+
+        assertThat(drain()).hasSize(COUNT - COUNT / 500);
+        assertThat(broker.queue("q").gauges().fairness(0).keys()).isZero();
+    }
 }

@@ -19,7 +19,7 @@ import org.jspecify.annotations.Nullable;
 /**
  * The keys and lanes of a queue. A message that leaves from the front of its lane is found by its sequence number. One
  * that leaves from the middle, for example by its own time to live, is marked and skipped later. If it was paged out,
- * its key is unknown and counts it until then.
+ * or may be in the shared lane, its key is unknown and counts it until then.
  */
 @LoopOwned
 final class LaneTable {
@@ -57,6 +57,8 @@ final class LaneTable {
     private int lanes;
     private int messages;
     private long marked;
+    /** Whether the key {@link KeyNames#NONE} may count messages of other keys. */
+    private boolean sharing;
     private boolean closed;
 
     /**
@@ -166,9 +168,12 @@ final class LaneTable {
 
     /** Like {@link #keyOf}, for a message that must join a lane at once. If memory is short, a new key is not added. */
     FairKey keyOfRedelivery(Message message) {
-        return find(message) instanceof FairKey key
-                ? key
-                : keyOf(message.hasContent() && !memory.isShort() ? message : null);
+        if (find(message) instanceof FairKey key) {
+            return key;
+        }
+        boolean shared = !message.hasContent() || memory.isShort();
+        sharing |= shared;
+        return keyOf(shared ? null : message);
     }
 
     private static long bytesOf(FairKey key) {
@@ -228,6 +233,7 @@ final class LaneTable {
             return;
         }
         keys.remove(key.name());
+        sharing &= !key.name().equals(KeyNames.NONE);
         byCount.remove(key.byCount());
         bySize.remove(key.bySize());
         memory.add(-bytesOf(key));
@@ -278,6 +284,7 @@ final class LaneTable {
             if ((mark & STILL_COUNTED) == 0) {
                 count(key, 1, weightOf(message));
             }
+            removeIfUnused(key); // it may be in the shared lane instead
             return;
         }
         KeyLane lane = laneFor(key, level, message);
@@ -344,7 +351,7 @@ final class LaneTable {
             removeFrom(lane, sequence);
             return;
         }
-        FairKey key = find(message);
+        FairKey key = sharing ? null : find(message);
         if (key != null) {
             count(key, -1, weightOf(message));
         }
