@@ -211,6 +211,53 @@ class ScheduledRedeliveryTest {
         assertThat(drain()).map(TestBroker::text).isEqualTo(numbers(COUNT));
     }
 
+    /** The delays that consumers have chosen make the ranges of the leaves overlap. */
+    @ParameterizedTest
+    @ValueSource(longs = {DELAY_MILLIS / 2, DELAY_MILLIS + 1000, 2 * DELAY_MILLIS})
+    void shouldRewriteEachLeafOnceForAChangedBackOff(long millis) {
+        start(Map.of());
+        publish(0, COUNT, i -> job("a", i, true));
+        Random random = new Random(1);
+        cancel(consume(50, each -> {
+            if (Integer.parseInt(TestBroker.text(each)) % 3 == 0) {
+                each.delayRedelivery(3 * DELAY_MILLIS + random.nextInt(30_000));
+            }
+            each.settle(Outcome.REQUEUED);
+        }));
+        long blocks = broker.indexBlocks();
+        long reads = broker.counters().get(Counter.INDEX_BLOCK_READS);
+        long writes = broker.counters().get(Counter.INDEX_BLOCK_WRITES);
+
+        broker.await(broker.engine.addressSettings(delayOf(millis)));
+        pass(1000);
+
+        // A block is examined before it is loaded, and a few new directories are opened again.
+        assertThat(broker.counters().get(Counter.INDEX_BLOCK_READS) - reads).isLessThan(blocks * 5 / 2);
+        assertThat(broker.counters().get(Counter.INDEX_BLOCK_WRITES) - writes).isLessThan(blocks * 3 / 2);
+        pass(millis - 2000);
+        assertThat(client.depth("q")).isZero();
+        pass(1000);
+        assertThat(client.depth("q")).isEqualTo(COUNT * 2 / 3);
+        pass(3 * DELAY_MILLIS);
+        assertThat(drain()).map(TestBroker::text).isEqualTo(numbers(COUNT));
+    }
+
+    @Test
+    void shouldApplyABackOffThatChangesAgainWhileBlocksAreRead() {
+        start(Map.of());
+        fillAndFail(true);
+
+        broker.pauseDisk();
+        broker.await(broker.engine.addressSettings(delayOf(3 * DELAY_MILLIS)));
+        broker.await(broker.engine.addressSettings(delayOf(2 * DELAY_MILLIS)));
+        broker.resumeDisk();
+
+        pass(2 * DELAY_MILLIS - 1000);
+        assertThat(client.depth("q")).isZero();
+        pass(1000);
+        assertThat(drain()).map(TestBroker::text).isEqualTo(numbers(COUNT));
+    }
+
     @ParameterizedTest
     @CsvSource({"crash, false", "checkpoint, false", "checkpoint, true", "stop, false", "stop, true", "move, false"})
     void shouldRecoverEveryMessageWithItsCount(String how, boolean fair) {

@@ -88,13 +88,20 @@ public final class ScheduledDeliveryHandler {
 
     private ScheduledIndex openIndex() {
         if (index == null) {
-            // Recovery leaves the charges of the messages in index blocks with the pager.
             index = new ScheduledIndex(queue.journal().indexBlocks(), () -> {
                 addMemoryBytes(0);
                 pager.updateMemoryUsage();
-            }, entry -> entry.setCharge(pager.takeCharge(PagedIndex.position(entry.location()))));
+            }, this::onLoaded);
         }
         return index;
+    }
+
+    private void onLoaded(ScheduledMessage entry) {
+        // Recovery leaves the charges of the messages in index blocks with the pager.
+        entry.setCharge(pager.takeCharge(PagedIndex.position(entry.location())));
+        if (redeliveries != null) {
+            redeliveries.onLoaded(entry);
+        }
     }
 
     private Collection<ScheduledMessage> inMemory() {

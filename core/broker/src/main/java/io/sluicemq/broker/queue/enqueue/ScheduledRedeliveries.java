@@ -8,6 +8,7 @@ import io.sluicemq.broker.queue.context.QueueJournal;
 import io.sluicemq.broker.queue.entry.QueueEntry;
 import io.sluicemq.broker.queue.index.DelayedRedelivery;
 import io.sluicemq.broker.queue.index.IndexBlockStore;
+import io.sluicemq.broker.queue.index.IndexEntry;
 import io.sluicemq.broker.queue.index.PagedDeliveryCounts;
 import io.sluicemq.broker.queue.index.PagedIndex;
 import io.sluicemq.broker.queue.index.ScheduledIndex;
@@ -40,8 +41,9 @@ public final class ScheduledRedeliveries {
 
     private int size;
     private long bodyBytes;
-    /** The first message that has yet to follow a changed back-off; null if there is none. */
-    private @Nullable ScheduledMessage outdated;
+    private boolean rescheduling;
+    /** Whether the back-off has changed since the current pass began. */
+    private boolean backOffChanged;
 
     ScheduledRedeliveries(QueueState queue, QueuePager pager, ScheduledDeliveryHandler scheduled, long firstOwnOrder) {
         this.queue = queue;
@@ -183,43 +185,69 @@ public final class ScheduledRedeliveries {
         }
     }
 
-    /** Applies the queue's current back-off to the messages, except at a consumer's request. */
+    /**
+     * Applies the queue's current back-off to the messages, except at a consumer's request: first to the entries in
+     * memory, and then to each leaf. A pass in order of due time would load and store overlapping leaves repeatedly.
+     */
     public void reschedule() {
-        if (outdated == null) {
-            queue.jobs().execute(this::rescheduleNext);
+        backOffChanged = true;
+        if (!rescheduling) {
+            rescheduling = true;
+            queue.jobs().execute(this::startPass);
         }
-        outdated = ScheduledMessage.BEFORE_ALL;
+    }
+
+    private void startPass() {
+        backOffChanged = false;
+        rescheduleInMemory(ScheduledMessage.BEFORE_ALL);
     }
 
     /** A message whose delay has grown is visited again, without a further change. */
-    private void rescheduleNext() {
-        ScheduledMessage from = requireNonNull(outdated);
-        List<ScheduledMessage> next = index().listFrom(from, BATCH);
-        if (!next.isEmpty()) {
-            outdated = ScheduledMessage.key(next.getLast().dueAtMillis(), next.getLast().arrivalOrder() + 1);
-            next.forEach(this::applyBackOff);
-            scheduled.startTimer();
-            queue.jobs().execute(this::rescheduleNext);
-        } else if (index().isStoredFrom(from)) {
-            index().loadFrom(from, loaded -> {
-                if (loaded) {
-                    rescheduleNext();
-                } else {
-                    queue.jobs().schedule(IndexBlockStore.RETRY_NANOS, this::rescheduleNext);
-                }
-            });
+    private void rescheduleInMemory(ScheduledMessage from) {
+        List<ScheduledMessage> batch = index().listInMemoryFrom(from, BATCH);
+        if (batch.isEmpty()) {
+            index().loadSelected(this::isOutdated, scheduled::startTimer, this::endPass);
+            return;
+        }
+        ScheduledMessage next = ScheduledMessage.key(batch.getLast().dueAtMillis(), batch.getLast().arrivalOrder() + 1);
+        for (ScheduledMessage each : batch) {
+            index().remove(each);
+            applyBackOff(each);
+            index().add(each);
+        }
+        scheduled.startTimer();
+        queue.jobs().execute(() -> rescheduleInMemory(next));
+    }
+
+    private void endPass(boolean succeeded) {
+        scheduled.startTimer();
+        if (!succeeded) {
+            queue.jobs().schedule(IndexBlockStore.RETRY_NANOS, this::startPass);
+        } else if (backOffChanged) {
+            queue.jobs().execute(this::startPass);
         } else {
-            outdated = null;
+            rescheduling = false;
         }
     }
 
-    private void applyBackOff(ScheduledMessage each) {
-        if (each.redelivery() instanceof DelayedRedelivery state
+    /** Call before a loaded entry is added to the index. Others load leaves too, which the pass then does not find. */
+    void onLoaded(ScheduledMessage entry) {
+        if (rescheduling) {
+            applyBackOff(entry);
+        }
+    }
+
+    private boolean isOutdated(IndexEntry stored) {
+        ScheduledMessage copy = ScheduledMessage.of(stored);
+        applyBackOff(copy);
+        return copy.toIndexEntry().notBeforeMillis() != stored.notBeforeMillis();
+    }
+
+    private void applyBackOff(ScheduledMessage entry) {
+        if (entry.redelivery() instanceof DelayedRedelivery state
                 && state.failedAtMillis() != DelayedRedelivery.FIXED_DELAY) {
-            index().remove(each);
-            each.delay(state, state.failedAtMillis()
+            entry.delay(state, state.failedAtMillis()
                     + queue.options().redelivery().delayMillis(Math.max(0, state.deliveryCount())));
-            index().add(each);
         }
     }
 }

@@ -96,6 +96,16 @@ public final class ScheduledIndex extends StoredIndex {
         return found;
     }
 
+    /** Like {@link #listFrom}, but skips the stored messages. */
+    public List<ScheduledMessage> listInMemoryFrom(ScheduledMessage key, int max) {
+        List<ScheduledMessage> found = new ArrayList<>();
+        for (Iterator<ScheduledMessage> all = inMemory.tailSet(key, true).iterator();
+                all.hasNext() && found.size() < max;) {
+            found.add(all.next());
+        }
+        return found;
+    }
+
     /** Returns whether the first message from a key on may be in a block. */
     public boolean isStoredFrom(ScheduledMessage key) {
         return blockToLoad(key) != null;

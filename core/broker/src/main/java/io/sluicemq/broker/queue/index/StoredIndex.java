@@ -385,6 +385,16 @@ public abstract class StoredIndex {
     }
 
     /**
+     * Reads each block once, and loads the leaves that have a selected entry. The listener may run at once.
+     *
+     * @param afterLoad runs after each of these leaves
+     */
+    public final void loadSelected(Predicate<IndexEntry> selected, Runnable afterLoad, ResultListener listener) {
+        enqueueSearch(() -> startSearch(_ -> true, (_, contents) -> contents.entries().stream().anyMatch(selected),
+                _ -> afterLoad.run(), listener));
+    }
+
+    /**
      * Loads and releases the block at a position, if the index has it. A failed read is repeated, and {@code onDone} may
      * run at once. Rewrites that have to wait share one search, because each may have to read every directory.
      */
