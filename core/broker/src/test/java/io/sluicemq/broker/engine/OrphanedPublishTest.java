@@ -47,7 +47,7 @@ class OrphanedPublishTest {
     private final TestClient operator = broker.connect(0);
 
     /** A client that asks for no confirms. */
-    private static final class Script extends ClientProducer {
+    static final class Script extends ClientProducer {
         final TestClient client;
         final ConnectionPermit permit;
         final List<BrokerError> rejections = new ArrayList<>();

@@ -4,6 +4,7 @@ import static io.sluicemq.broker.engine.TestBroker.message;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.sluicemq.api.Completion;
+import io.sluicemq.api.admin.Counter;
 import io.sluicemq.api.auth.UserAccess;
 import io.sluicemq.api.auth.UserPrincipal;
 import io.sluicemq.api.consumer.Delivery;
@@ -778,6 +779,27 @@ class WorkerLoanTest {
         worker.process(500, 1, "jobs", SMALL_JOB_BYTES - 100);
 
         assertThat(worker.pauses).isLessThanOrEqualTo(2 + longJobs);
+    }
+
+    @Test
+    @Tag("full")
+    void shouldLendToOrphanedPublishesBesideProducersThatKeepTheQueueAtItsShare() {
+        flood("web", "jobs");
+        OrphanedPublishTest.Script script = new OrphanedPublishTest.Script(connectFrom(HOST, "script"));
+        script.send(job("jobs", SMALL_JOB_BYTES));
+        script.exits();
+        assertThat(broker.counters().get(Counter.ORPHANED_BYTES)).isPositive();
+        TimedWorker worker = new TimedWorker(Names.DIFFERENT);
+        // A job that takes this long is a stall, after which the producers borrow.
+        Delivery first = worker.next();
+        broker.advanceMillis(2000);
+        worker.acknowledge(first);
+
+        IntStream.range(0, 300).forEach(_ -> worker.acknowledge(worker.next()));
+
+        assertThat(broker.queue("jobs").disk().isLimited()).isTrue();
+        assertThat(broker.counters().get(Counter.ORPHANED_BYTES)).isZero();
+        assertThat(broker.counters().get(Counter.ORPHANS_DROPPED)).isZero();
     }
 
     @Test

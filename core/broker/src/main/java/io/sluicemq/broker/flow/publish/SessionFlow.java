@@ -268,14 +268,15 @@ public final class SessionFlow implements ConnectionPermit.Session, InputBudget.
     public void close() {
         closed = true;
         publisher.close();
-        loans.close();
         input.close();
         if (!orphans().areOrphaned()) {
             closeLine();
         }
     }
 
+    /** Orphaned publishes keep borrowing, or the producers that borrow could hold their queue at its share forever. */
     private void closeLine() {
+        loans.close();
         alarm.close();
         storage.disk().remove(disk);
     }
