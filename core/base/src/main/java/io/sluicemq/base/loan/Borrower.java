@@ -243,6 +243,9 @@ public final class Borrower {
         spentBytes += request.sizeBytes();
         debt(offer.loan.medium()).add(offer.pool, offer.loan.bytes());
         rank = consumes ? 0 : rank;
+        if (mayBeWorker()) {
+            group.onWorkerLoan(offer.loan.bytes());
+        }
         group.addDebtor(this);
         group.user().owners().addAll(request.owners());
         if (offer.pool == Pool.EXCLUSIVE && !hasTurn()) {

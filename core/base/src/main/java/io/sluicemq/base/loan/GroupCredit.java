@@ -8,6 +8,7 @@ import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import java.util.function.Predicate;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
@@ -20,6 +21,9 @@ final class GroupCredit {
 
     /** Bounds the work of a repayment. The oldest of further debts pass to the user. */
     private static final int MAX_DEBTORS = 256;
+
+    /** At the ceiling, the surplus repays loans before a stall only while this multiple of the reserve is free. */
+    private static final int MIN_FREE_RESERVES = 4;
 
     private final WorkerReserve reserve;
     private final WorkerActivity activity;
@@ -44,8 +48,11 @@ final class GroupCredit {
     /** The removals that repay nothing until the ceiling has ended, because they may have freed no space. */
     private final long[] withheldBytes = new long[Medium.values().length];
 
-    /** The recent removals that found nothing to repay, because an acknowledgement can overtake the send before it. */
+    /** The recent removals that have repaid nothing yet, because acknowledgements can overtake the sends of their jobs. */
     private final long[] surplusBytes = new long[Medium.values().length];
+
+    /** What possible workers have borrowed since the latest stall. The other borrowers leave them this much surplus. */
+    private long workerLoanBytes;
 
     private boolean stalled;
 
@@ -91,12 +98,31 @@ final class GroupCredit {
             long others = Math.max(0, blocked + counted - freed) + withheldBytes[index];
             boolean atCeiling = reserve.isAtCeiling(medium, user);
             withheldBytes[index] = atCeiling ? Math.min(others, reserve.recentBytes()) : 0;
-            surplusBytes[index] = Math.min(surplusBytes[index] + repay(medium, atCeiling ? freed : freed + others),
-                    reserve.of(medium).capacity());
+            long removed = atCeiling ? freed : freed + others;
+            long surplus = !atCeiling || hasRoomForSurplus(medium)
+                    ? repayWithSurplus(medium, removed)
+                    : surplusBytes[index] + repay(medium, removed);
+            surplusBytes[index] = Math.min(surplus, reserve.of(medium).capacity());
         }
         if (stalled && withheldBytes[Medium.DISK.ordinal()] > 0) {
             repayWithheld(user.overdraw(Math.min(diskDebtBytes(), withheldBytes[Medium.DISK.ordinal()])));
         }
+    }
+
+    /** Other producers may have refilled the space that the surplus stands for. */
+    private boolean hasRoomForSurplus(Medium medium) {
+        return medium == Medium.DISK && reserve.freeBytes() >= MIN_FREE_RESERVES * reserve.of(medium).capacity();
+    }
+
+    /** Repays the possible workers from new removals and the surplus, and the others from new removals. Returns the rest. */
+    private long repayWithSurplus(Medium medium, long removedBytes) {
+        long rest = repay(medium, surplusBytes[medium.ordinal()] + removedBytes, Borrower::mayBeWorker);
+        long excess = Math.clamp(rest - Math.min(workerLoanBytes, reserve.of(medium).capacity()), 0, removedBytes);
+        return rest - excess + repay(medium, excess);
+    }
+
+    void onWorkerLoan(long bytes) {
+        workerLoanBytes += bytes;
     }
 
     void onRequest() {
@@ -114,11 +140,15 @@ final class GroupCredit {
 
     /** Repays up to this amount, and returns the rest. */
     long repay(Medium medium, long bytes) {
+        return repay(medium, bytes, _ -> true);
+    }
+
+    private long repay(Medium medium, long bytes, Predicate<Borrower> eligible) {
         if (bytes == 0) {
             return 0;
         }
         long rest = bytes;
-        List<Borrower> ordered = debtors.stream().sorted(Borrower.repaymentOrder(medium)).toList();
+        List<Borrower> ordered = debtors.stream().filter(eligible).sorted(Borrower.repaymentOrder(medium)).toList();
         for (Borrower each : ordered) {
             rest = each.repayFromOwnRemovals(medium, rest);
         }
@@ -153,6 +183,7 @@ final class GroupCredit {
         if (activity.checkStalls(previous >= 0)) {
             settle();
             stalled = true;
+            workerLoanBytes = 0;
             for (int i = 0; i < surplusBytes.length; i++) {
                 withheldBytes[i] += surplusBytes[i];
                 surplusBytes[i] = 0;
@@ -229,6 +260,7 @@ final class GroupCredit {
         stalled = false;
         chosen = null;
         Arrays.fill(surplusBytes, 0);
+        workerLoanBytes = 0;
         checkedProgress = -1;
         borrowers.forEach(Borrower::reset);
     }

@@ -742,6 +742,31 @@ class WorkerLoanTest {
         assertThat(worker.pauses).isZero();
     }
 
+    /** A worker without confirms acknowledges further jobs while its retries are still in the socket. */
+    @ParameterizedTest
+    @CsvSource({"40, false", "60, false", "40, true", "60, true"})
+    @Tag("full")
+    void shouldRetryWithoutAPauseWhenTheAcknowledgementsOvertakeTheSends(int maxLead, boolean startsSlowly) {
+        int jobs = flood("", "jobs");
+        TimedWorker worker = new TimedWorker(Names.NONE);
+        worker.prefetch = 6;
+        if (startsSlowly) {
+            Delivery first = worker.next();
+            IntStream.range(0, 40).forEach(_ -> {
+                tick();
+                broker.advanceMillis(50);
+            });
+            worker.acknowledge(first);
+        }
+
+        for (int done = 0, lead = 1; done < jobs; done += lead, lead = Math.min(2 * lead, maxLead)) {
+            IntStream.range(0, lead).forEach(_ -> worker.acknowledge(worker.next()));
+            IntStream.range(0, lead).forEach(_ -> worker.send("jobs", SMALL_JOB_BYTES + 30));
+        }
+
+        assertThat(worker.pauses).isZero();
+    }
+
     @ParameterizedTest
     @ValueSource(ints = {SMALL_JOB_BYTES + 500, 2 * SMALL_JOB_BYTES})
     @Tag("full")
