@@ -179,6 +179,7 @@ public final class Borrower {
             return null;
         }
         group.onRequest();
+        exceededCredit |= sender.connection.takeFlood(sender);
         exceededCredit |= isSending && request.sizeBytes() > Math.max(0, creditBytes() + group.uncountedBytes())
                 && request.options().stream().allMatch(loan -> loan.bytes() > 0);
         Offer offer = offer(request);
@@ -349,6 +350,15 @@ public final class Borrower {
         return "[owes " + disk.bytes() + " of disk and " + memory.bytes() + " of memory, credit " + creditBytes()
                 + (awaited == null ? "" : ", awaits " + awaited.options()) + (hasTurn() ? ", has the turn" : "")
                 + (exceededCredit ? ", exceeded its credit" : "") + (exceededTurn ? ", exceeded its turn" : "") + "]";
+    }
+
+    /** Returns whether it sends to a queue and is probably no worker, and if so marks its producer for the next alarm. */
+    boolean rememberIfFlood() {
+        boolean floods = sender.queueId >= 0 && !mayBeWorker();
+        if (floods) {
+            sender.connection.rememberFlood(sender);
+        }
+        return floods;
     }
 
     /** Forgets an alarm that has ended. */

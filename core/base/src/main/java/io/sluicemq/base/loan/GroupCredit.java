@@ -127,6 +127,12 @@ final class GroupCredit {
 
     void onRequest() {
         activity.startMeasuring(reserve.recentBytes());
+        long earlierBytes = activity.takeSurplus();
+        if (hasRoomForSurplus(Medium.DISK)) {
+            surplusBytes[Medium.DISK.ordinal()] += earlierBytes;
+            workerLoanBytes += earlierBytes;
+            earnedBytes += earlierBytes;
+        }
         settle();
     }
 
@@ -254,8 +260,18 @@ final class GroupCredit {
         }
     }
 
-    /** Forgets an alarm that has ended. */
+    /**
+     * Forgets an alarm that has ended. Acknowledgements that overtake their sends can end it, and floods then raise the next
+     * one while those sends are still in the socket. The surplus and the identity of the floods therefore pass to that one.
+     */
     void reset() {
+        if (workerLoanBytes > 0 && surplusBytes[Medium.DISK.ordinal()] > 0) {
+            for (Borrower each : borrowers) {
+                if (each.rememberIfFlood()) {
+                    activity.rememberSurplus(surplusBytes[Medium.DISK.ordinal()]);
+                }
+            }
+        }
         earnedBytes = 0;
         stalled = false;
         chosen = null;

@@ -40,6 +40,9 @@ public final class WorkerActivity {
 
     private volatile long expiredBytes;
 
+    /** The removals that had overtaken their sends when an alarm ended. Guarded by the {@link WorkerReserve}. */
+    private long surplusDiskBytes;
+
     WorkerActivity(Holder holder) {
         this.holder = holder;
     }
@@ -149,6 +152,16 @@ public final class WorkerActivity {
     synchronized void expireRemovals() {
         recentBytes = 0;
         expiredBytes = blockedBytes();
+    }
+
+    void rememberSurplus(long diskBytes) {
+        surplusDiskBytes = diskBytes;
+    }
+
+    long takeSurplus() {
+        long bytes = surplusDiskBytes;
+        surplusDiskBytes = 0;
+        return bytes;
     }
 
     long unblockedBytes() {

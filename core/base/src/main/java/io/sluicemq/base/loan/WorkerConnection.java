@@ -2,6 +2,7 @@ package io.sluicemq.base.loan;
 
 import io.sluicemq.base.loan.WorkerActivity.Source;
 import java.util.concurrent.atomic.AtomicLong;
+import org.jspecify.annotations.Nullable;
 
 /** One connection of a {@link WorkerGroup}. Thread-safe. */
 public final class WorkerConnection {
@@ -43,6 +44,9 @@ public final class WorkerConnection {
     /** Its removals from blocked queues that have not repaid its own loans, which precede those of other connections. */
     private final AtomicLong claimBytes = new AtomicLong();
 
+    /** A producer that had exceeded its credit beside a worker when an alarm ended. Guarded by the {@link WorkerReserve}. */
+    private Borrower.@Nullable Sender flood;
+
     WorkerConnection(WorkerActivity activity) {
         this.activity = activity;
     }
@@ -54,6 +58,17 @@ public final class WorkerConnection {
     /** Undoes one call of {@link #addConsumer}. */
     public void removeConsumer(Source source) {
         activity.removeSource(source);
+    }
+
+    void rememberFlood(Borrower.Sender sender) {
+        flood = sender;
+    }
+
+    /** Returns true once after {@link #rememberFlood} with this sender. */
+    boolean takeFlood(Borrower.Sender sender) {
+        boolean matches = sender.equals(flood);
+        flood = matches ? null : flood;
+        return matches;
     }
 
     WorkerActivity activity() {

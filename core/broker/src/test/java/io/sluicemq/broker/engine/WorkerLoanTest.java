@@ -767,6 +767,28 @@ class WorkerLoanTest {
         assertThat(worker.pauses).isZero();
     }
 
+    /** A full socket accepts the worker's next send only after the broker has read a large part of it. */
+    @ParameterizedTest
+    @CsvSource({"220, 65", "220, 10", "120, 65"})
+    @Tag("full")
+    void shouldRetryEveryJobAfterTheProducersHaveRefilledTheSpaceOfTheSendsInItsSocket(int socket, int burst) {
+        int jobs = flood("", "jobs");
+        TimedWorker worker = new TimedWorker(Names.NONE);
+        worker.prefetch = 6;
+        worker.process(10, 1, "jobs", SMALL_JOB_BYTES + 30);
+        int refilled = -floods.stream().mapToInt(each -> each.sent).sum();
+        IntStream.range(0, socket).forEach(_ -> worker.acknowledge(worker.next()));
+        IntStream.range(0, 100).forEach(_ -> tick());
+        assertThat(refilled + floods.stream().mapToInt(each -> each.sent).sum()).isGreaterThan(burst);
+
+        for (int done = 0; done < jobs; done += burst) {
+            IntStream.range(0, burst).forEach(_ -> worker.send("jobs", SMALL_JOB_BYTES + 30));
+            IntStream.range(0, burst).forEach(_ -> worker.acknowledge(worker.next()));
+        }
+
+        assertThat(worker.pauses).isZero();
+    }
+
     @ParameterizedTest
     @ValueSource(ints = {SMALL_JOB_BYTES + 500, 2 * SMALL_JOB_BYTES})
     @Tag("full")
