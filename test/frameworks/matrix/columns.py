@@ -92,7 +92,8 @@ class FastConsumer(Column):
                 channel.queue_bind(queue, "amq.topic", queue)
             channel.confirm_delivery()
             for _ in range(self.MESSAGES):
-                channel.basic_publish("", queue, bytes(self.BYTES))
+                # In a queue with priorities, the jobs of a JMS producer would otherwise overtake the backlog.
+                channel.basic_publish("", queue, bytes(self.BYTES), pika.BasicProperties(priority=9))
             # The producer is running before the consumer starts, because a program can take longer to start than the backlog lasts.
             cell.set_flag("hold")
             producer = cell.start_producer(10_000_000 // cell.row.job_bytes)
