@@ -79,7 +79,9 @@ class RestartFeaturesTest {
 
     @BeforeParameterizedClassInvocation
     static void restart(boolean graceful) throws Exception {
-        String[] options = {"--data", temp.resolve("data-" + graceful).toString()};
+        // The test holds deliveries on purpose. A drain would wait for them while its queues and messages expire.
+        String data = temp.resolve("data-" + graceful).toString();
+        String[] options = {"--data", data, "--set", "limits.drain-timeout=none"};
         Path log = temp.resolve("broker-" + graceful + ".log");
         try (BrokerProcess first = BrokerProcess.serve(log, options)) {
             Connection connection = CrashLoadClient.connect(first.port());
