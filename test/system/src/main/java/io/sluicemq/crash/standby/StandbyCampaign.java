@@ -186,6 +186,7 @@ public final class StandbyCampaign implements Callable<Integer> {
             standby.startBrokers();
         }
         standby.awaitSuperseded();
+        standby.awaitStoredFence();
         standby.kill();
         return cutOff ? ", returned while cut off" : ", returned";
     }
@@ -258,10 +259,11 @@ public final class StandbyCampaign implements Callable<Integer> {
                 .orElseThrow().toEpochMilli());
     }
 
-    private long switchAsPlanned(Fault fault) throws IOException {
+    private long switchAsPlanned(Fault fault) throws IOException, InterruptedException {
         source.fence(fault == Fault.PARTITION);
         paths.forEach(path -> path.partition(false, false));
         standby.promote(Consent.LOSSLESS);
+        source.awaitStoredFence();
         source.kill();
         return Long.MAX_VALUE;
     }

@@ -7,6 +7,7 @@ import io.sluicemq.adminclient.AdminSocketClient;
 import io.sluicemq.adminclient.AdminSocketUnreachableException;
 import io.sluicemq.harness.BrokerUnderTest;
 import io.sluicemq.harness.RealClients;
+import io.sluicemq.raft.standby.SiteHistory;
 import io.sluicemq.standby.StandbyPromotion;
 import io.sluicemq.testkit.ChildJvm;
 import io.sluicemq.testkit.FileTrees;
@@ -185,6 +186,15 @@ final class StandbySite implements AutoCloseable {
 
     void awaitSuperseded() throws InterruptedException {
         await("the site has fenced itself", () -> get("/api/overview").at("/standby/superseded").asBoolean(false));
+    }
+
+    /**
+     * Waits until the first node has the fence in its own file, which decides its role at the next start. A follower
+     * answers requests with its leader's state, and writes that file slightly later.
+     */
+    void awaitStoredFence() throws InterruptedException {
+        await("the first node has stored the fence",
+                () -> SiteHistory.parse(Files.readAllBytes(data().resolve(SiteHistory.FILE))).state().isFenced());
     }
 
     JsonNode get(String path) throws IOException {
