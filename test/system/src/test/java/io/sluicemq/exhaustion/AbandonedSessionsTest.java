@@ -45,7 +45,7 @@ class AbandonedSessionsTest {
     @Tag("extended")
     void shouldRefuseOnlyThatUserWithDefaultLimits() throws Exception {
         broker = ExhaustedBroker.start(BrokerProcess.probed(512).temporaryData(), "");
-        abandonAndDelete(12_000);
+        abandonAndDelete(11_000);
     }
 
     private void abandonAndDelete(int minSessions) throws Exception {

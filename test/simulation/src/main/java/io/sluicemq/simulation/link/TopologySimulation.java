@@ -221,8 +221,9 @@ public final class TopologySimulation extends SimulatedBrokers {
         unless(capacityBytes == 0 || usedBytes <= ceiling + capacityBytes / SLACK_DIVISOR,
                 "the user holds %d of %d bytes of %s, and its ceiling is %d", usedBytes, capacityBytes, resource,
                 ceiling);
-        if (usedBytes > capacityBytes / 4 * 3) {
-            observed.add(resource + " above 75%");
+        // The user has one application, which stops at 72% of the journal.
+        if (usedBytes > capacityBytes / 10 * 7) {
+            observed.add(resource + " above 70%");
         }
     }
 

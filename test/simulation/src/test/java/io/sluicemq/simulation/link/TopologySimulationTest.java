@@ -18,7 +18,7 @@ class TopologySimulationTest {
         SimulationSeeds.from(0, 4).forEach(seed -> assertThat(TopologySimulation.run(seed, 600, events)).isNull());
         assertThat(TopologySimulation.run(7, 600, events)).as("a retry loop").isNull();
 
-        assertThat(events).containsKeys("bystander's confirm", "copy", "disk above 75%", "waiting dead letters",
+        assertThat(events).containsKeys("bystander's confirm", "copy", "disk above 70%", "waiting dead letters",
                 "retried message");
     }
 
