@@ -2,6 +2,7 @@
 
 import functools
 import os
+import re
 import shutil
 import signal
 import subprocess
@@ -204,6 +205,12 @@ class WildFly(WorkerScenario):
             return text in log
 
         self.environment.wait_for(f"'{text}' in the log of {worker}", has_logged, True, timeout=WORKLOAD_SECONDS)
+
+    def rollbacks(self):
+        """Artemis' client can mark a session as rollback-only when it reconnects. It then fails the next XA end locally."""
+        # Only this line of version 2.44 tells that failure from a lost connection.
+        pattern = r"ARJUNA016129: .*\n.*\(ClientSessionImpl\.java:1570\)"
+        return Counter({worker: len(re.findall(pattern, self.environment.log(worker))) for worker in WORKERS})
 
     def check_restart(self):
         self.hold.touch()

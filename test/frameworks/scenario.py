@@ -44,6 +44,10 @@ class WorkerScenario:
     def is_reply_queue(self, name):
         return False
 
+    def rollbacks(self):
+        """Counts the transactions that each worker has rolled back on its own. Each lets one of its tasks run again."""
+        return Counter()
+
     def before_kill(self, tasks):
         """Runs while the workers hold their tasks."""
 
@@ -102,13 +106,16 @@ class WorkerScenario:
         self.command("call", [f"{phase}-call-{n}" for n in range(6)])
 
         tasks = [f"{phase}-{n}" for n in range(TASKS)]
+        earlier = self.rollbacks()
         for task in tasks:
             self.command("send", [task])
             self.await_events("finished", [task])
         self.await_depth(self.queue, 0)
         counts = Counter(worker for worker, _ in self.events("finished", tasks))
         shares = [counts[worker] for worker in WORKERS]
-        expect(sum(shares) == TASKS, f"{TASKS} tasks ran {sum(shares)} times")
+        last_runs = Counter({task: worker for worker, task in self.events("finished", tasks)}.values())
+        rollbacks = self.rollbacks() - earlier if phase == "after" else Counter()
+        expect(not counts - last_runs - rollbacks, f"{TASKS} tasks ran {sum(shares)} times; rollbacks: {dict(rollbacks)}")
         expect(min(shares) >= TASKS / 4, f"idle workers do not take turns: {shares}")
         expect(len(self.events("heard", broadcast)) == len(WORKERS), "a worker received a broadcast twice")
         self.environment.passed(f"{phase} the restart, calls and broadcasts work, and the workers take turns: {shares}")
