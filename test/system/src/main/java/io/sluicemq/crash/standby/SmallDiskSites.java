@@ -15,7 +15,8 @@ import java.util.concurrent.Callable;
 /** A single broker and its standby for {@link CatchUpRounds}. */
 final class SmallDiskSites implements CatchUpRounds.Deployment {
 
-    private static final int DISK_MEBIBYTES = 160;
+    /** The backlog and its bursts must stay below the size at which a lone queue resumes, which is about 104 MiB of this. */
+    private static final int DISK_MEBIBYTES = 184;
     private static final int BACKLOG_MEBIBYTES = 88;
 
     private final StandbySite standby;
