@@ -173,6 +173,18 @@ record RandomTopology(Shape shape, List<Node> queues, List<Integer> entries, Lis
         return count(queue -> queue.targets.isEmpty());
     }
 
+    /** Returns whether a path of dead letters between these queues includes a queue with several targets. */
+    boolean multipliesBetween(String source, String target) {
+        return queues.stream()
+                .anyMatch(each -> each.targets.size() > 1 && leadsTo(source, each.name) && leadsTo(each.name, target));
+    }
+
+    /** A queue leads to itself. */
+    private boolean leadsTo(String source, String target) {
+        return range(0, queues.size()).stream().anyMatch(index -> queues.get(index).name.equals(source)
+                && countFrom(index, queue -> queue.name.equals(target), new HashSet<>()) > 0);
+    }
+
     private long count(Predicate<Node> counted) {
         return entries.stream().mapToLong(entry -> countFrom(entry, counted, new HashSet<>())).sum();
     }

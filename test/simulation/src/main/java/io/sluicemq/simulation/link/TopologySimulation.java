@@ -42,6 +42,7 @@ import java.util.function.BooleanSupplier;
  * <ul>
  * <li>The user holds no more memory or disk space than its ceiling plus the slack, which is 1/{@value #SLACK_DIVISOR} of
  *     the capacity. The user is the only large holder, so the oracle measures the totals and trusts no attribution.
+ *     Transient moves may use nine tenths of the memory, so a burst of them may exceed that bound for 100 ms.
  * <li>No loop dead-letters more than {@value #MAX_DEAD_LETTERS_PER_STEP} messages in one iteration.
  * <li>The bystander receives its confirms, and no alarm for a share applies to it.
  * </ul>
@@ -60,6 +61,7 @@ public final class TopologySimulation extends SimulatedBrokers {
     private static final int MAX_UNCONFIRMED = 16;
     private static final int STEPS_PER_PURGE = 40;
     private static final long MAX_CONFIRM_NANOS = TimeUnit.SECONDS.toNanos(2);
+    private static final long MAX_PEAK_NANOS = TimeUnit.MILLISECONDS.toNanos(100);
     private static final long MAX_STALL_NANOS = TimeUnit.SECONDS.toNanos(20);
     private static final long STOPPED_CYCLE_NANOS = TimeUnit.SECONDS.toNanos(5);
     private static final String OTHER = "other";
@@ -84,6 +86,7 @@ public final class TopologySimulation extends SimulatedBrokers {
         private boolean declared;
         private boolean wasFull;
         private long publishedNanos;
+        private long withinCeilingNanos;
         private long deadLettered;
 
         Site(SimulatedNode node) {
@@ -95,8 +98,14 @@ public final class TopologySimulation extends SimulatedBrokers {
 
         void check() {
             BrokerCounters counters = inspector.counters();
-            checkCeiling("memory", counters.messageBytes(), CAPACITY_BYTES);
-            checkCeiling("disk", node.journal().space().usage().minBytes(), node.journal().space().capacityBytes());
+            JournalSpace space = node.journal().space();
+            long memoryBytes = counters.messageBytes();
+            if (isWithinCeiling(memoryBytes, CAPACITY_BYTES)) {
+                withinCeilingNanos = elapsedNanos();
+            }
+            checkCeiling("memory", memoryBytes, CAPACITY_BYTES, !persistent && memoryBytes <= CAPACITY_BYTES
+                    && elapsedNanos() - withinCeilingNanos < MAX_PEAK_NANOS);
+            checkCeiling("disk", space.usage().minBytes(), space.capacityBytes(), false);
             // Segments without live records stay until two checkpoints have followed them.
             wasFull |= node.journal().state().kind() == JournalState.Kind.FULL;
             long added = counters.get(Counter.DEAD_LETTERED) - deadLettered;
@@ -216,11 +225,14 @@ public final class TopologySimulation extends SimulatedBrokers {
                 () -> sites.stream().allMatch(site -> site.user.isIdle() && site.bystander.isIdle()));
     }
 
-    private void checkCeiling(String resource, long usedBytes, long capacityBytes) {
-        long ceiling = ceilingOfUser(capacityBytes);
-        unless(capacityBytes == 0 || usedBytes <= ceiling + capacityBytes / SLACK_DIVISOR,
+    private static boolean isWithinCeiling(long usedBytes, long capacityBytes) {
+        return capacityBytes == 0 || usedBytes <= ceilingOfUser(capacityBytes) + capacityBytes / SLACK_DIVISOR;
+    }
+
+    private void checkCeiling(String resource, long usedBytes, long capacityBytes, boolean isPeak) {
+        unless(isPeak || isWithinCeiling(usedBytes, capacityBytes),
                 "the user holds %d of %d bytes of %s, and its ceiling is %d", usedBytes, capacityBytes, resource,
-                ceiling);
+                ceilingOfUser(capacityBytes));
         // The user has one application, which stops at 72% of the journal.
         if (usedBytes > capacityBytes / 10 * 7) {
             observed.add(resource + " above 70%");
@@ -282,12 +294,17 @@ public final class TopologySimulation extends SimulatedBrokers {
         return causes;
     }
 
-    /** A cycle that multiplies its messages stops at the ceiling of its user until space is freed (decision 0425). */
-    private static boolean isCycleAtCeiling(Site site) {
+    /**
+     * A cycle that multiplies its messages stops until space is freed (decision 0425). Its queues belong to one application,
+     * so they stop between 68% and 73% of the journal. The waits need not form the cycle, because an empty queue is blocked
+     * by the messages that it has moved on. Transient messages wait for memory, because they cannot be paged out.
+     */
+    private boolean isCycleAtCeiling(Site site) {
         JournalSpace space = site.node.journal().space();
-        return space.usage().maxBytes() > space.capacityBytes() / 4 * 3 && site.inspector.queues().stream()
-                .anyMatch(queue -> queue.alarm().waits().stream().anyMatch(wait -> wait.cause() == Cause.DISK
-                        && wait.target().disk().isUserLimited() && wait.closesCycle(queue)));
+        return space.usage().maxBytes() > space.capacityBytes() / 3 * 2 && site.inspector.queues().stream()
+                .anyMatch(queue -> queue.alarm().waits().stream().anyMatch(wait -> wait.target().disk().blocks(true)
+                        && (wait.cause() == Cause.DISK || (wait.cause() == Cause.MEMORY && !persistent))
+                        && topology.multipliesBetween(wait.target().account().name(), queue.name())));
     }
 
     /**
