@@ -116,8 +116,9 @@ final class DeviceScenario implements AutoCloseable {
         publish(KEPT, 200, _ -> "FAIL-THIS-WRITE");
         publish(BUSY, 3_000, _ -> "");
         device.send("badwrite 1");
-        channel.queuePurge(BUSY);
         try {
+            // The failed copy can stop the broker before it has answered the purge that started the compaction.
+            channel.queuePurge(BUSY);
             // An idle journal keeps the copies at its end, where no later write can replace their pages.
             for (int i = 0; i < 30 && !broker.process(NODE).awaitExit(ShortWait.of(Duration.ofSeconds(2))); i++) {
                 churn();
