@@ -87,9 +87,10 @@ class Ledger:
         self.steps()
         return sorted((at, subject) for at, event, subject in self.lines if event in events and at >= start)
 
-    def repeated(self):
-        """Returns the jobs that have started more than once."""
-        return [job for job, runs in Counter(job for _, job in self.since(0, "started")).items() if runs > 1]
+    def repeated(self, excused_runs=()):
+        """Returns the jobs that have started more than once. Each occurrence of a job in `excused_runs` discounts one start."""
+        starts = Counter(job for _, job in self.since(0, "started")) - Counter(excused_runs)
+        return [job for job, runs in starts.items() if runs > 1]
 
     def steps(self):
         """The number of times that a worker has made progress."""
@@ -126,6 +127,7 @@ class Cell:
         self.worker = None
         # The jobs whose loss the application or a policy has asked for.
         self.excused = set()
+        self.excused_runs = []
         # The periods in which the oracle for the rate applies.
         self.periods = []
         self.idle_rate = None

@@ -441,12 +441,15 @@ class Restart(Column):
     def episode(self, cells):
         each(cells, start_traffic)
         for node in self.broker.node_names:
-            self.broker.await_can_stop(node)
-            each(cells, self.occupy)
-            self.broker.restart(node, lambda: self.release(cells))
-            back = time.time()
-            each(cells, lambda cell: self.recover(cell, back))
+            self.restart(node, cells)
         each(cells, lambda cell: cell.await_cause(required=False))
+
+    def restart(self, node, cells):
+        self.broker.await_can_stop(node)
+        each(cells, self.occupy)
+        self.broker.restart(node, lambda: self.release(cells))
+        back = time.time()
+        each(cells, lambda cell: self.recover(cell, back))
 
     @staticmethod
     def occupy(cell):
@@ -483,20 +486,30 @@ class Restart(Column):
 
     @staticmethod
     def check(cell):
-        if repeated := cell.ledger.repeated():
+        if repeated := cell.ledger.repeated(cell.excused_runs):
             raise OracleFailed("repeated", f"{len(repeated)} of {len(cell.ledger['started'])} jobs ran twice, such as {min(repeated)}")
 
 
 class RollingRestart(Restart):
     name = "rolling-restart"
     description = ("The same for each of the three nodes of a cluster, after `cluster can-stop`. Each row knows the address of one node, "
-                   "and the rows are spread over the nodes.")
+                   "and the rows are spread over the nodes. The Artemis client also learns a backup node, so the two connections of the worker in "
+                   "`core-client-ids` can use different nodes. In that row, a job may run once more for each send of its follow-up that the stop of a follower fails.")
     broker_type = SluiceMqCluster
     has_peer = False
 
     @staticmethod
     def exclusion(row):
         """An orderly change of leader keeps transient messages."""
+
+    def restart(self, node, cells):
+        """A follower drains only the consumers that it relays, so it can close the sending connection of a worker that is still consuming."""
+        self.broker.find_leader()
+        is_follower = node != self.broker.leader
+        super().restart(node, cells)
+        for cell in cells:
+            if is_follower and cell.row.has_option("library=core") and cell.row.has_option("client-ids"):
+                cell.excused_runs += [job.removesuffix("f") for _, job in cell.ledger.since(self.released, "error") if job.endswith("f")]
 
 
 COLUMNS = {column.name: column for column in [
