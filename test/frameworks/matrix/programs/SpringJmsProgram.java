@@ -33,7 +33,7 @@ final class SpringJmsProgram implements ProgramHost.Program {
             case "openwire" -> new ActiveMQConnectionFactory(user, "guest", "tcp://" + address);
             default -> throw new IllegalArgumentException("unknown library " + jobs.get("library"));
         };
-        cached = new CachingConnectionFactory(connections);
+        cached = jobs.get("library").equals("qpid") ? new ResetBetweenSends() : new CachingConnectionFactory(connections);
         template = new JmsTemplate(jobs.has("connection-per-send") ? connections : cached);
         template.setExplicitQosEnabled(jobs.has("non-persistent"));
         template.setDeliveryPersistent(!jobs.has("non-persistent"));
@@ -45,7 +45,7 @@ final class SpringJmsProgram implements ProgramHost.Program {
         return message;
     }
 
-    private void publish(String job) {
+    private synchronized void publish(String job) {
         template.send(queue, session -> message(session, job));
     }
 
@@ -84,5 +84,23 @@ final class SpringJmsProgram implements ProgramHost.Program {
     @Override
     public void disconnect() {
         cached.destroy();
+    }
+
+    /**
+     * Spring closes the cached connection when an asynchronous send is rejected. If another thread is closing a producer or a session
+     * at that moment, Qpid JMS 2.7.0 can leave that thread waiting forever, although the broker has answered every frame.
+     * This factory therefore delays the reset until {@code publish} has returned.
+     */
+    private final class ResetBetweenSends extends CachingConnectionFactory {
+        ResetBetweenSends() {
+            super(connections);
+        }
+
+        @Override
+        public void onException(JMSException exception) {
+            synchronized (SpringJmsProgram.this) {
+                super.onException(exception);
+            }
+        }
     }
 }
