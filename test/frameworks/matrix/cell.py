@@ -127,6 +127,7 @@ class Cell:
         self.worker = None
         # The jobs whose loss the application or a policy has asked for.
         self.excused = set()
+        # The jobs that may start again, with one entry for each repetition.
         self.excused_runs = []
         # The periods in which the oracle for the rate applies.
         self.periods = []
