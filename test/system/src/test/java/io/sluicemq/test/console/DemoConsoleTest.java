@@ -11,7 +11,7 @@ import io.sluicemq.harness.RealClients;
 import io.sluicemq.testkit.TestDeadline;
 import java.io.InputStream;
 import java.io.PrintWriter;
-import java.io.Writer;
+import java.io.StringWriter;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
@@ -44,14 +44,17 @@ class DemoConsoleTest {
         try (InputStream in = getClass().getResourceAsStream("/io/sluicemq/launcher/demo.yaml")) {
             Files.copy(in, config);
         }
+        StringWriter restarts = new StringWriter();
         try (EmbeddedBroker broker = EmbeddedBroker.startSmall(builder -> builder.config(config).httpPort(0));
-                DemoTraffic _ = new DemoTraffic(broker.port(), new PrintWriter(Writer.nullWriter()));
+                DemoTraffic _ = new DemoTraffic(broker.port(), new PrintWriter(restarts));
                 Connection helper = RealClients.rabbitMq(broker).newConnection("more-analytics")) {
             Channel channel = helper.createChannel();
             browser.size(1440, 900);
             browser.logIn(broker.server().httpUri().orElseThrow());
-            await().untilAsserted(() -> assertThat(subjects(SUBJECTS)).contains("invoices", "returns", "audit",
-                    "prices.analytics"));
+            await().untilAsserted(() -> assertThat(subjects(SUBJECTS))
+                    .as("the incidents, with %d orders, %d waiting prices and the restarts [%s]",
+                            channel.messageCount("audit"), channel.messageCount("prices.analytics"), restarts)
+                    .contains("invoices", "returns", "audit", "prices.analytics"));
             assertThat(browser.eval("document.documentElement.scrollHeight").asInt()).isEqualTo(900);
             assertThat(browser.eval("document.querySelectorAll('#menu nav a').length").asInt()).isEqualTo(7);
 
