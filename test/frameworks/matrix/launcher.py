@@ -15,6 +15,9 @@ SOURCES = Path(__file__).resolve().parent / "programs"
 OUTPUT = HERE / "target" / "matrix"
 JAVA_PROGRAMS = {"spring-amqp", "spring-jms"}
 PYTHON_PACKAGES = {"celery": "python3-celery", "pika": "python3-pika", "paho": "python3-paho-mqtt", "stomp": "python3-stomp"}
+# Dozens of programs start at once. At the broker's priority, they leave each of its event loops a twentieth of a processor for seconds,
+# and py-amqp discards its unsent tasks if a broker does not read for one second.
+LOWER_PRIORITY = ["nice", "-n", "19"]
 
 
 def is_stale(output, sources):
@@ -56,8 +59,10 @@ def slow_disk():
 class Launcher:
     """Runs each program as a process group. Java programs are threads of two JVMs: one for producers and one for workers."""
 
-    def __init__(self, directory):
+    def __init__(self, directory, rows_take_turns):
         self.directory = directory
+        # The programs of one row cannot starve the broker, but a busy broker would starve them if they had a lower priority.
+        self.prefix = [] if rows_take_turns else LOWER_PRIORITY
         self.processes = {}
         self.hosted = {}
         self.lock = threading.RLock()
@@ -66,7 +71,7 @@ class Launcher:
     def spawn(self, key, arguments, log):
         with open(log, "a") as output:
             self.processes[key] = subprocess.Popen(
-                arguments, cwd=self.directory, env={**os.environ, "PYTHONDONTWRITEBYTECODE": "1", "C_FORCE_ROOT": "1"}, text=True,
+                [*self.prefix, *arguments], cwd=self.directory, env={**os.environ, "PYTHONDONTWRITEBYTECODE": "1", "C_FORCE_ROOT": "1"}, text=True,
                 stdin=subprocess.PIPE, stdout=output, stderr=output, process_group=0)
 
     def tell(self, role, *words):
