@@ -107,6 +107,7 @@ class Healthy(Column):
         cell.start_worker()
         cell.await_consumer()
         cell.start_producer(per_second=WEB_RATE)
+        cell.await_progress(1, judge_rate=False)
         end = time.monotonic() + self.SECONDS
         while time.monotonic() < end:
             time.sleep(1)
@@ -212,7 +213,10 @@ class BlockLimit(Column):
             cell.start_producer(per_second=3 * WEB_RATE)
             cell.await_state(lambda: self.broker.is_blocked(cell), "`why` names the full address")
             cell.await_cause("no_consumer", subject=cell.row.worker_queue, headline="is full")
-            cell.start_producer(5)
+            second = cell.start_producer(5)
+            # In this state, a send does not return if it waits for a confirm or, as that of a JMS client can, for credit.
+            if not cell.row.is_confirmed and cell.row.program != "spring-jms":
+                cell.await_state(lambda: cell.jobs("sent", second), "the second producer has sent a job")
             time.sleep(4)  # longer than that producer runs, and than the clients' timeouts for a socket that is not read
             cell.start_worker()
             cell.await_consumer()
