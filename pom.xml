@@ -123,7 +123,8 @@
     <artemis.version>2.57.0</artemis.version>
     <hornetq.version>2.4.7.Final</hornetq.version>
     <dagre.version>0.8.4</dagre.version>
-    <preact.version>10.28.0</preact.version>
+    <!-- 10.28.0 omits elements when a list with keys changes. 10.28.1 corrects that, but has no WebJar. -->
+    <preact.version>10.27.2</preact.version>
     <uplot.version>1.6.30</uplot.version>
     <re2j.version>1.8</re2j.version>
     <stringprep.version>2.2</stringprep.version>

@@ -767,6 +767,22 @@ class ConsoleTest {
         }
     }
 
+    /** Preact 10.28.0 fails this, so that the overview omitted an incident until the page was loaded again. */
+    @Test
+    void shouldShowEveryRowAfterAnyChangeOfAList() {
+        JsonNode wrong = browser.eval("""
+                import('./console/lib/preact.js').then(({h, render}) => {
+                    const extend = list => [list, ...[...'abcde'].filter(key => !list.includes(key)).flatMap(key => extend(list + key))];
+                    return ['', 'a', 'ab', 'abc', 'abcd', 'abcde'].flatMap(before => extend('').filter(after => {
+                        const root = document.createElement('div');
+                        [before, after].forEach(list => render(h('ul', null, [...list].map(key => h('li', {key}, key))), root));
+                        return root.textContent !== after;
+                    }).map(after => before + ' to ' + after)).join(', ');
+                })""");
+
+        assertThat(wrong.asString()).isEmpty();
+    }
+
     @Test
     void shouldFitChartsToTheirDataAndShareTheCursorAndTheZoom() {
         String ranges = "[...document.querySelectorAll('.plot')].map(each => each.ariaLabel.split(' from ')[1])";
